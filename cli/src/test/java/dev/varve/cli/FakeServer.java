@@ -146,8 +146,12 @@ public final class FakeServer implements AutoCloseable {
         byte[] key = query.getOrDefault("key", new byte[0]);
         switch (exchange.getRequestURI().getPath()) {
             case "/put" -> put(exchange, key);
-            case "/read" -> {
+            case String path
+            when path.equals("/v1/key") && exchange.getRequestMethod().equals("PUT") -> put(exchange, key);
+            case "/v1/batch" -> conditionalBatch(exchange);
+            case "/read", "/v1/key" -> {
                 byte[] value = entries.get(key);
+                showRevision(exchange, key);
                 answer(exchange, value == null ? 404 : 200, value == null ? problem("key-not-found") : value);
             }
             case "/delete" -> {
@@ -218,17 +222,68 @@ public final class FakeServer implements AutoCloseable {
             answer(exchange, 413, problem("value-too-large"));
             return;
         }
+        String revision = exchange.getRequestHeaders().getFirst("If-Match");
+        if (exchange.getRequestHeaders().containsKey("If-None-Match")
+                ? entries.containsKey(key)
+                : revision != null && !revision.equals(etag(key))) {
+            refuseCondition(exchange, key);
+            return;
+        }
         if (puts.incrementAndGet() == stopAtPut) {
             stop();
             return;
         }
         entries.put(key, value);
+        showRevision(exchange, key);
+        exchange.getResponseHeaders().set("Varve-Revision", incarnation + "-1");
         answer(exchange, 200, new byte[0]);
+    }
+
+    /** A hash of the value stands for its revision. */
+    private String etag(byte[] key) {
+        return '"' + incarnation + "-" + Integer.toUnsignedString(Arrays.hashCode(entries.get(key))) + '"';
+    }
+
+    private void showRevision(HttpExchange exchange, byte[] key) {
+        if (entries.containsKey(key)) {
+            exchange.getResponseHeaders().set("ETag", etag(key));
+        }
+    }
+
+    private void refuseCondition(HttpExchange exchange, byte[] key) throws IOException {
+        showRevision(exchange, key);
+        answer(exchange, 412, problem("precondition-failed"));
+    }
+
+    /** Takes puts of strings, and the condition that their keys are absent. */
+    private void conditionalBatch(HttpExchange exchange) throws IOException {
+        NavigableMap<byte[], byte[]> batch = new TreeMap<>(Arrays::compareUnsigned);
+        boolean ifAbsent = false;
+        try (JsonParser parser = EntryJson.FACTORY.createParser(
+                ObjectReadContext.empty(), exchange.getRequestBody().readAllBytes())) {
+            for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
+                ifAbsent |= token == JsonToken.VALUE_FALSE;
+                if (token == JsonToken.PROPERTY_NAME && parser.currentName().equals("put")) {
+                    parser.nextToken();
+                    Entry entry = EntryJson.readEntry(parser);
+                    batch.put(entry.key(), entry.value());
+                }
+            }
+        } catch (EntryJson.MalformedEntryException e) {
+            answer(exchange, 400, problem("malformed-body"));
+            return;
+        }
+        for (byte[] key : batch.keySet()) {
+            if (ifAbsent && entries.containsKey(key)) {
+                refuseCondition(exchange, key);
+                return;
+            }
+        }
+        store(exchange, batch, "{\"revision\":\"" + incarnation + "-1\",\"results\":[]}");
     }
 
     private void batch(HttpExchange exchange) throws IOException {
         NavigableMap<byte[], byte[]> batch = new TreeMap<>(Arrays::compareUnsigned);
-        boolean tooLarge = false;
         try (JsonParser parser = EntryJson.FACTORY.createParser(
                 ObjectReadContext.empty(), exchange.getRequestBody().readAllBytes())) {
             parser.nextToken();
@@ -236,11 +291,14 @@ public final class FakeServer implements AutoCloseable {
                 byte[] key = parser.currentName().getBytes(StandardCharsets.UTF_8);
                 parser.nextToken();
                 byte[] value = parser.getString().getBytes(StandardCharsets.UTF_8);
-                tooLarge |= value.length > valueBytesMax;
                 batch.put(key, value);
             }
         }
-        if (tooLarge) {
+        store(exchange, batch, "");
+    }
+
+    private void store(HttpExchange exchange, Map<byte[], byte[]> batch, String result) throws IOException {
+        if (batch.values().stream().anyMatch(value -> value.length > valueBytesMax)) {
             answer(exchange, 413, problem("value-too-large"));
             return;
         }
@@ -251,7 +309,7 @@ public final class FakeServer implements AutoCloseable {
         }
         entries.putAll(batch);
         batches.incrementAndGet();
-        answer(exchange, 200, new byte[0]);
+        answer(exchange, 200, result.getBytes(StandardCharsets.UTF_8));
     }
 
     private void range(HttpExchange exchange, Map<String, byte[]> query) throws IOException {

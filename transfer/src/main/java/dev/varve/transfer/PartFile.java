@@ -10,6 +10,8 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.CopyOption;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -23,6 +25,7 @@ public final class PartFile extends FilterOutputStream {
     private final Path file;
     private final Path part;
     private final FileChannel channel;
+    private boolean replaces;
 
     private PartFile(Path file, Path part, FileChannel channel) {
         super(new BufferedOutputStream(Channels.newOutputStream(channel), BUFFER_BYTES));
@@ -71,11 +74,21 @@ public final class PartFile extends FilterOutputStream {
         out.write(bytes, offset, length);
     }
 
+    /** Lets {@link #finish} replace a file of the same name. */
+    public PartFile replacing() {
+        replaces = true;
+        return this;
+    }
+
     /** Gives the file its name. */
     public void finish() throws IOException {
         out.flush();
         channel.force(true);
-        Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        try {
+            Files.move(part, file, replaces ? new CopyOption[] {StandardCopyOption.ATOMIC_MOVE} : new CopyOption[0]);
+        } catch (FileAlreadyExistsException e) {
+            throw new TransferException("Another program has created " + file + " meanwhile, and that file stays.", e);
+        }
         DiskFileSystem.instance().syncDirectory(directory());
     }
 

@@ -13,6 +13,7 @@ import dev.varve.transfer.follow.AofImport;
 import dev.varve.transfer.follow.Following;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.Scope;
+import dev.varve.transfer.redis.OwnStore;
 import java.io.IOException;
 
 /** The part of {@code varve import} that applies the commands of Redis: {@code --follow}, and AOF files. */
@@ -64,7 +65,8 @@ final class CommandImport {
                 return finish(move);
             }
             console.say("Importing " + source.name() + " into " + connection.url());
-            return log == null ? follow(move) : replay(move, log);
+            Outage outage = new Outage(options.patience(), console.ticker(), display::say);
+            return log == null ? follow(move, new OwnStore(client, connection.url(), outage)) : replay(move, log);
         }
     }
 
@@ -87,11 +89,11 @@ final class CommandImport {
         }
     }
 
-    private int follow(Move move) {
+    private int follow(Move move, OwnStore target) {
         Following following = source.following(move, console, connection);
         try (Interruption _ = new Interruption(() -> sayWhereItStands(move));
                 SwitchSignal _ = new SwitchSignal(() -> finishAtSignal(following))) {
-            following.run();
+            following.run(target);
             return ExitCode.OK;
         } catch (RuntimeException e) {
             sayWhereItStands(move);

@@ -32,6 +32,7 @@ import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.UnfinishedMoves;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.json.NdjsonSink;
+import dev.varve.transfer.redis.OwnStore;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSink;
 import java.io.IOException;
@@ -216,10 +217,11 @@ public final class ExportCommand implements Callable<Integer> {
             UnfinishedMoves moves = requireNoMove(client, console::say);
             long count = RedisExport.count(console, client, range.query(keys, start, end));
             Progress progress = Progress.start(console, "export", count, " keys", 1);
+            OwnStore source = new OwnStore(client, connection.url(), new Outage(wait, console.ticker(), progress::say));
             RedisSink sink;
             Exporter exporter;
             try (progress;
-                    RedisSink opened = redis.open(address, connection, prefix, overwrite, progress);
+                    RedisSink opened = redis.open(address, connection, source, prefix, overwrite, progress);
                     Interruption _ = new Interruption(() -> progress.say(REDIS_IS_INCOMPLETE))) {
                 sink = opened;
                 exporter = Objects.requireNonNull(copy(client, sink, progress.bytesBehind(), strip, moves, false));
@@ -311,7 +313,7 @@ public final class ExportCommand implements Callable<Integer> {
             if (isDirectory && !overwrite && range.after() == null && !isEmpty(path)) {
                 throw new Failure("The directory " + target + " is not empty. Use --overwrite to replace files in it.");
             }
-            return new DirectorySink(path, overwrite || range.after() != null);
+            return new DirectorySink(path, overwrite);
         }
         if (isDirectory) {
             throw new Failure("The target " + target + " is a directory. Name a file, or use --format dir.");
@@ -324,6 +326,7 @@ public final class ExportCommand implements Callable<Integer> {
             throw new Failure("The file " + target + " exists already. Use --overwrite to replace it.");
         }
         PartFile file = PartFile.create(there ? path.toRealPath() : path); // A link stays one.
+        file = overwrite ? file.replacing() : file;
         return switch (chosen) {
             case ZIP -> new ZipSink(file);
             case CSV -> CsvSink.file(file);

@@ -4,8 +4,8 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
-import dev.varve.cli.Failure;
 import dev.varve.cli.Paths;
+import dev.varve.cli.Printable;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
@@ -14,8 +14,6 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
-import dev.varve.protocol.RespStatus;
-import dev.varve.protocol.Routes;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.DataCheck;
@@ -29,6 +27,7 @@ import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.OwnStore;
 import dev.varve.transfer.redis.RedisScope;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
@@ -56,6 +55,7 @@ import picocli.CommandLine.Option;
             "A hash, set, list, sorted set or stream has \"type\", \"part\" and \"items\", as 'export' writes it.",
             "A key expires at the time in \"expires\", such as \"2030-01-31T12:00:00Z\", or after its \"ttl\", such as"
                     + " \"30s\".",
+            "A key that has another value in Varve keeps it, unless you add --overwrite.",
             "To continue an interrupted import, repeat the command. A journal records what the server has"
                     + " acknowledged.",
             "Exit code 0 means that the target has everything, apart from what the options leave out."
@@ -63,7 +63,6 @@ import picocli.CommandLine.Option;
 public final class ImportCommand implements Callable<Integer> {
 
     private static final int PARALLEL_MAX = 1024;
-    private static final int OK = 200;
 
     private final Console console;
 
@@ -114,6 +113,13 @@ public final class ImportCommand implements Callable<Integer> {
             description = "Skip entries that cannot be read or that the server refuses, and exit with 1.")
     private boolean keepGoing;
 
+    @Option(
+            names = "--overwrite",
+            description =
+                    "Replace the keys and libraries of functions that have other values in Varve. By default, import"
+                            + " keeps and names them, and exits with 1.")
+    private boolean overwrite;
+
     public ImportCommand(Console console) {
         this.console = console;
     }
@@ -134,6 +140,7 @@ public final class ImportCommand implements Callable<Integer> {
                     wait,
                     parallel,
                     restart,
+                    overwrites(),
                     move.mirrors(),
                     move.isConfirmed(),
                     move.allowsEmptySource(),
@@ -151,6 +158,10 @@ public final class ImportCommand implements Callable<Integer> {
         }
     }
 
+    private boolean overwrites() {
+        return overwrite || move.mirrors() || move.replacesLiveData();
+    }
+
     private int check(Source items) throws IOException {
         boolean leavesOutDatabases = leaveOut.allowed().contains(Loss.Kind.DATABASES);
         List<Finding> findings = new ArrayList<>(source.checkServer(console, connection, leavesOutDatabases));
@@ -162,9 +173,9 @@ public final class ImportCommand implements Callable<Integer> {
 
     private int transfer(Source items, @Nullable RedisScope scope) throws IOException {
         try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
-            if (items instanceof RedisSource redis && redis.wouldReadItsOwnWrites(() -> incarnation(client))) {
-                throw new Failure(source.name() + " is a Redis port of the store at " + connection.url()
-                        + ", so the import would copy that store onto itself. Name the Redis that has the data.");
+            if (items instanceof RedisSource redis) {
+                redis.requireOtherThan(
+                        new OwnStore(client, connection.url(), new Outage(wait, console.ticker(), console::say)));
             }
             MoveContext context = scope == null ? null : MoveContext.of(console, connection, move, scope, client, wait);
             if (context != null && move.verifies()) {
@@ -172,17 +183,12 @@ public final class ImportCommand implements Callable<Integer> {
             } else if (context != null) {
                 requireNoMove(context);
             }
-            try (ImportEnd end = context == null ? null : new ImportEnd(context, items, leaveOut.allowed());
+            try (ImportEnd end =
+                            context == null ? null : new ImportEnd(context, items, leaveOut.allowed(), overwrites());
                     Journal journal = journal(source.fingerprint(items))) {
                 return run(items, journal, client, end);
             }
         }
-    }
-
-    /** Returns an empty text if the server does not tell. */
-    private static String incarnation(VarveClient client) {
-        VarveClient.Page page = client.page(Routes.RESP);
-        return page.status() == OK ? RespStatus.parse(page.text()).incarnation() : "";
     }
 
     /** Protects the keys of a move that still runs, and those of one that programs may have switched to. */
@@ -220,7 +226,13 @@ public final class ImportCommand implements Callable<Integer> {
             Evictions evictions = new Evictions(client, outage);
             // The server may have no such port, so nothing waits for it.
             Deadlines deadlines = new ExactDeadlines(move.resp().finder(connection)::connect, outage);
-            result = new Importer(client, deadlines, journal, outage, progress, parallel, keepGoing)
+            result = new Importer(
+                            client,
+                            deadlines,
+                            journal,
+                            outage,
+                            progress,
+                            new Importer.Options(parallel, keepGoing, overwrites()))
                     .run(end == null ? items : end.source(), evictions::note);
             losses.addAll(result.losses());
             losses.addAll(evictions.losses());
@@ -230,12 +242,13 @@ public final class ImportCommand implements Callable<Integer> {
             throw e;
         }
         double seconds = (console.ticker().nanos() - started) / 1e9;
-        console.say("Imported %s, %s, in %.1f s (%.0f entries/s)%s%s"
+        console.say("Imported %s, %s, in %.1f s (%.0f entries/s)%s%s%s"
                 .formatted(
                         Wording.entries(result.sent()),
                         Sizes.show(result.sentBytes()),
                         seconds,
                         result.sent() / seconds,
+                        result.equal() == 0 ? "" : ", " + result.equal() + " of them unchanged",
                         result.skipped() == 0
                                 ? ""
                                 : ", " + result.skipped() + (result.skipped() == 1 ? " was" : " were")
@@ -245,7 +258,14 @@ public final class ImportCommand implements Callable<Integer> {
         journal.delete();
         losses.addAll(items.losses());
         boolean isDone = end == null || end.finish(result, losses::add);
+        if (end == null) {
+            new ImportResult(result).print(console, move.format());
+        }
         isDone &= leaveOut.report(console, losses);
+        if (result.conflicts().count() > 0) {
+            console.say(Printable.line(result.conflicts().describe("Varve")));
+            isDone = false;
+        }
         if (!isDone || result.refused() > 0 || !items.isWhole()) {
             return ExitCode.FAILED;
         } else if (end != null) {

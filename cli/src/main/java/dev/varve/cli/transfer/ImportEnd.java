@@ -21,6 +21,7 @@ import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -41,14 +42,17 @@ final class ImportEnd implements AutoCloseable {
     /** Null for a file. */
     private final @Nullable StoredReplicas replicas;
 
+    private final boolean overwrites;
     private int libraries;
+    private List<String> keptLibraries = List.of();
 
     /** The number of surplus keys; null if they were not counted. */
     private @Nullable Long found;
 
     /** Call it before the import. */
-    ImportEnd(MoveContext move, Source source, Set<Loss.Kind> allowed) throws IOException {
+    ImportEnd(MoveContext move, Source source, Set<Loss.Kind> allowed, boolean overwrites) throws IOException {
         this.move = move;
+        this.overwrites = overwrites;
         this.console = move.console();
         this.source = source;
         this.replicas = source instanceof RedisSource redis ? rememberReplicas(move, redis, allowed) : null;
@@ -96,9 +100,10 @@ final class ImportEnd implements AutoCloseable {
         } else if (move.options().mirrors()) {
             isDone = mirror(surplus);
         } else if (source.isWhole()) {
-            warn(surplus);
+            warn(surplus, result.conflicts().count() > 0);
         }
-        print(result);
+        new ImportResult(result, libraries, keptLibraries, found, surplus == null ? 0 : surplus.deleted())
+                .print(console, move.options().format());
         return isDone;
     }
 
@@ -109,7 +114,8 @@ final class ImportEnd implements AutoCloseable {
             count = Wording.count(all.size(), "library", "libraries") + " of functions";
             if (!all.isEmpty()) {
                 try (RedisConnection varve = move.port().connect()) {
-                    RedisFunctions.Refused refused = RedisFunctions.load(varve, all);
+                    RedisFunctions.Refused refused = RedisFunctions.load(varve, all, overwrites);
+                    keptLibraries = refused.conflicts();
                     Optional.ofNullable(refused.loss()).ifPresent(losses);
                     libraries = all.size() - refused.count();
                 }
@@ -121,10 +127,10 @@ final class ImportEnd implements AutoCloseable {
         }
     }
 
-    /** The import itself has succeeded, so a count that fails is only reported. */
-    private void warn(Surplus keys) {
+    /** The import itself has succeeded, so a count that fails is only reported. Conflicts suggest live data. */
+    private void warn(Surplus keys, boolean hasConflicts) {
         try {
-            if (find(keys) > 0) {
+            if (find(keys) > 0 && !hasConflicts) {
                 console.say("If they were deleted in Redis after an earlier import, --mirror deletes them.");
             }
         } catch (TransferException | VarveException e) {
@@ -198,17 +204,6 @@ final class ImportEnd implements AutoCloseable {
             console.say(
                     Printable.line("Varve cannot remember this move, so the same command would replace the live data"
                             + " after the switch. " + ErrorMessage.of(e)));
-        }
-    }
-
-    private void print(Importer.Result result) throws IOException {
-        Object[] numbers = {result.sent(), result.refused(), libraries, found, surplus == null ? 0 : surplus.deleted()};
-        switch (move.options().format()) {
-            case TABLE -> {}
-            case RAW -> console.println("%s\t%s\t%s\t%s\t%s".formatted(numbers));
-            case JSON ->
-                console.println("{\"imported\":%s,\"refused\":%s,\"libraries\":%s,\"surplus\":%s,\"deleted\":%s}"
-                        .formatted(numbers));
         }
     }
 

@@ -34,8 +34,8 @@ final class MoveOptions {
 
     @Option(
             names = "--mirror",
-            description = "Redis: also delete the keys that Redis does not have, within the databases, the prefix and"
-                    + " the pattern of the import. It shows their number, and asks.")
+            description = "Redis: like --overwrite, and also delete the keys that Redis does not have, within the"
+                    + " databases, the prefix and the pattern of the import. It shows their number, and asks.")
     private boolean mirror;
 
     @Option(
@@ -51,7 +51,8 @@ final class MoveOptions {
 
     @Option(
             names = "--replace-live-data",
-            description = "Redis: import although a move has finished into these keys, as after a rehearsal.")
+            description =
+                    "Redis: like --overwrite, although a move has finished into these keys, as after a rehearsal.")
     private boolean replacesLiveData;
 
     @Mixin
@@ -62,8 +63,8 @@ final class MoveOptions {
 
     /** @throws Usage if the options exclude each other, or do not fit the source */
     void validate(boolean isFromRedis) {
-        if (!isFromRedis && (check || verify || mirror || resp.isGiven() || output.format() != OutputFormat.TABLE)) {
-            throw new Usage("--check, --verify, --mirror, --resp and --output are for Redis and its files.");
+        if (!isFromRedis && (check || verify || mirror || resp.isGiven())) {
+            throw new Usage("--check, --verify, --mirror and --resp are for Redis and its files.");
         } else if (!isFromRedis && (allowsEmptySource || replacesLiveData)) {
             throw new Usage("--allow-empty-source and --replace-live-data are for Redis and its files.");
         } else if (Stream.of(check, verify, mirror).filter(given -> given).count() > 1) {

@@ -3,6 +3,7 @@ package dev.varve.cli.transfer;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.Failure;
+import dev.varve.cli.Printable;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -10,6 +11,7 @@ import dev.varve.transfer.Meter;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.redis.OwnStore;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
@@ -50,19 +52,26 @@ final class RedisExport {
     /**
      * Reads the functions, and checks Redis. Nothing is written yet.
      *
+     * @param source the store that is exported
      * @param prefix that of the keys which the sink will get
      * @param overwrite whether Redis may have keys
      */
-    RedisSink open(RedisAddress address, ConnectionOptions connection, byte[] prefix, boolean overwrite, Meter keys)
+    RedisSink open(
+            RedisAddress address,
+            ConnectionOptions connection,
+            OwnStore source,
+            byte[] prefix,
+            boolean overwrite,
+            Meter keys)
             throws IOException {
-        Map<String, byte[]> libraries = libraries(connection);
-        RedisTarget target = new RedisTarget(address, tls.connector(address, connection));
+        RedisTarget target = new RedisTarget(address, tls.connector(address, connection), source);
         try {
+            Map<String, byte[]> libraries = libraries(connection);
             if (!overwrite) {
                 target.requireEmpty(onlyDatabase(address, prefix));
             }
-            return new RedisSink(target, libraries, keys);
-        } catch (RuntimeException e) {
+            return new RedisSink(target, libraries, overwrite, keys);
+        } catch (IOException | RuntimeException e) {
             target.close();
             throw e;
         }
@@ -100,6 +109,11 @@ final class RedisExport {
             console.say("Loaded " + Wording.count(sink.libraries(), "library", "libraries") + " of functions.");
         }
         sink.omissions().findings().forEach(console::say);
-        return leaveOut.report(console, losses) && sink.omissions().isEmpty();
+        if (sink.conflicts().count() > 0) {
+            console.say(Printable.line(sink.conflicts().describe("Redis")));
+        }
+        return leaveOut.report(console, losses)
+                && sink.omissions().isEmpty()
+                && sink.conflicts().count() == 0;
     }
 }

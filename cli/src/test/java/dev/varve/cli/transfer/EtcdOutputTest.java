@@ -85,7 +85,14 @@ class EtcdOutputTest {
             assertImport(server, dump, ExitCode.OK, "Imported 2004 entries");
             assertThat(server.entries.get("session/1".getBytes(UTF_8))).isEqualTo("ann".getBytes(UTF_8));
             assertThat(shell.input(keysOnly.getBytes(UTF_8))
-                            .run("import", "-", "--empty-values", "--leave-out=leases", "-u", server.url()))
+                            .run(
+                                    "import",
+                                    "-",
+                                    "--empty-values",
+                                    "--overwrite",
+                                    "--leave-out=leases",
+                                    "-u",
+                                    server.url()))
                     .isEqualTo(ExitCode.OK);
             assertThat(server.entries.values()).hasSize(2004).allMatch(value -> value.length == 0);
         }

@@ -38,7 +38,7 @@ class ExportAdviceTest extends AdviceFixture {
 
     @Test
     @Follows({
-        "Empty it first, or use --overwrite",
+        "Name an empty Redis. ... add --overwrite.",
         "refuses DBSIZE ... Allow that command, or use --overwrite.",
         "The user needs +@write on all exported keys.",
         "run the same command again with --overwrite.",

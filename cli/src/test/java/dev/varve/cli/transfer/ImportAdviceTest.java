@@ -93,7 +93,10 @@ class ImportAdviceTest extends AdviceFixture {
 
     /** The Redis of the other tests has no fields that expire. */
     @Test
-    @Follows({"Allow HPEXPIRETIME.", "Redis refused HPEXPIRETIME ... Allow that command, and import them again."})
+    @Follows({
+        "Allow HPEXPIRETIME.",
+        "Redis refused HPEXPIRETIME ... Allow that command, and import them again with --overwrite."
+    })
     void fieldsGetTheirDeadlinesWithTheNamedRight() throws Exception {
         Map<String, String> replies = new HashMap<>(withInfo("db0:keys=1,subexpiry=1"));
         replies.put("TYPE a", "+hash");
@@ -103,7 +106,7 @@ class ImportAdviceTest extends AdviceFixture {
         replies.put("HPEXPIRETIME a", "*1\r\n:4000000000000");
         String allowing = mock(replies);
         corrected("import " + refusing + " --check", refusing, allowing);
-        corrected("import " + refusing, refusing, allowing);
+        corrected("import " + refusing, refusing, allowing + " --overwrite");
         assertThat(call(varve(), "HTTL a FIELDS 1 f")).matches("\\[[0-9]+]");
     }
 
@@ -148,7 +151,7 @@ class ImportAdviceTest extends AdviceFixture {
 
     @Test
     @Follows({
-        "Stop the writers and repeat the import, or use --follow.",
+        "Stop the writers, and repeat the import with --overwrite, or use --follow.",
         "With +client|list, import would name the clients.",
         "MONITOR shows their next commands.",
         "CLIENT LIST on its master shows the clients."
@@ -183,7 +186,7 @@ class ImportAdviceTest extends AdviceFixture {
                 // The login comes first.
             }
         }
-        works(line);
+        works(line + " --overwrite");
         new Import(as("", redis), "--prefix", "followed/").following().finish();
     }
 

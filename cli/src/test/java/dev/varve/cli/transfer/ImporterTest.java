@@ -87,7 +87,8 @@ class ImporterTest {
                 Progress progress = Progress.start(silentConsole(), "import", 3, "", 1);
                 Journal journal = Journal.open(directory.resolve("journal"), "large", false, Ticker.system())) {
             Outage outage = new Outage(Duration.ofSeconds(1), Ticker.system(), progress::say);
-            Importer importer = new Importer(client, _ -> {}, journal, outage, progress, 1, false);
+            Importer importer =
+                    new Importer(client, _ -> {}, journal, outage, progress, new Importer.Options(1, false, false));
 
             assertThatThrownBy(() -> importer.run(new LargeSource())).isInstanceOf(OutOfMemoryError.class);
             assertThat(journal.count()).isLessThanOrEqualTo(1);
@@ -148,11 +149,12 @@ class ImporterTest {
         List<String> batches = new CopyOnWriteArrayList<>();
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 10);
         server.createContext("/", exchange -> answer(exchange, 404, "{\"code\":\"no-such-route\",\"detail\":\"\"}"));
-        server.createContext("/put", exchange -> {
+        server.createContext("/v1/keys", exchange -> answer(exchange, 404, "{\"code\":\"no-such-route\"}"));
+        server.createContext("/v1/key", exchange -> {
             source.read.join(); // The further items now wait together.
+            exchange.getResponseHeaders().set("Varve-Revision", "7-0");
             answer(exchange, 200, "{}");
         });
-        server.createContext("/batchput", exchange -> answer(exchange, 200, "{}"));
         server.createContext("/v1/batch", exchange -> {
             batches.add(new String(exchange.getRequestBody().readAllBytes(), UTF_8));
             answer(exchange, 200, "{\"revision\":\"7-" + batches.size() + "\",\"results\":[{}]}");
@@ -165,15 +167,18 @@ class ImporterTest {
                 Journal journal = Journal.open(directory.resolve("journal"), "parts", false, Ticker.system())) {
             Outage outage = new Outage(Duration.ofSeconds(1), Ticker.system(), progress::say);
 
-            assertThat(new Importer(client, _ -> {}, journal, outage, progress, 1, false)
+            assertThat(new Importer(client, _ -> {}, journal, outage, progress, new Importer.Options(1, false, false))
                             .run(source)
                             .sent())
                     .isEqualTo(3);
         } finally {
             server.stop(0);
         }
-        assertThat(batches).hasSize(2).allMatch(batch -> batch.split("\"put\"", -1).length == 2);
-        assertThat(batches.getLast()).contains("\"7-1\"");
+        assertThat(batches)
+                .filteredOn(batch -> batch.contains("queue"))
+                .hasSize(2)
+                .noneMatch(batch -> batch.contains("string"));
+        assertThat(batches.getLast()).contains("\"7-" + (batches.size() - 1) + "\"");
     }
 
     /** The items were read an hour ago, as if the server had been away since. */
@@ -197,7 +202,13 @@ class ImporterTest {
                         ServerOptions.builder(directory).http("127.0.0.1", 0).build());
                 VarveClient client = VarveClient.connect(RedisFixture.url(server))) {
             Outage outage = new Outage(Duration.ofSeconds(30), Ticker.system(), _ -> {});
-            new Importer(client, _ -> {}, Journal.none(Ticker.system()), outage, RedisFixture.SILENT, 1, false)
+            new Importer(
+                            client,
+                            _ -> {},
+                            Journal.none(Ticker.system()),
+                            outage,
+                            RedisFixture.SILENT,
+                            new Importer.Options(1, false, false))
                     .run(source);
             try (RangeReader keys = client.entriesWithTypes(RangeQuery.prefix(new byte[0]))) {
                 for (int i = 0; i < 2; i++) {

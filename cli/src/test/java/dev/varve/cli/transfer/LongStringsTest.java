@@ -253,6 +253,7 @@ class LongStringsTest extends FollowFixture {
 
     @ParameterizedTest
     @ValueSource(strings = {"SETRANGE long 0 x", "SET long short"})
+    @Follows("Stop the writers, and import them again with --overwrite.")
     void aStringThatChangesWhileItIsReadFailsTheImport(String change) throws Exception {
         RedisAddress redis = startRedis();
         fill(redis);
@@ -260,6 +261,8 @@ class LongStringsTest extends FollowFixture {
             run(ExitCode.FAILED, "import", "redis://:s3cret@127.0.0.1:" + wire.port(), "--leave-out", "writes");
         }
         assertThat(shell.err()).contains("changed while they were read: 1 key, such as 'long'");
+        run(ExitCode.OK, "import", as("", redis), "--overwrite");
+        run(ExitCode.OK, "import", as("", redis), "--verify");
     }
 
     @ParameterizedTest

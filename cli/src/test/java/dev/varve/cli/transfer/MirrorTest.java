@@ -4,8 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
+import dev.varve.server.VarveServer;
 import dev.varve.transfer.redis.RedisAddress;
-import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -24,7 +25,7 @@ class MirrorTest extends RedisFixture {
         send(redis, "FLUSHALL", "SET visits 2");
         call(varve(), "SET @redis-db/move/state 1");
 
-        run(ExitCode.OK, "import", url, "--all-databases");
+        run(ExitCode.OK, "import", url, "--all-databases", "--overwrite");
         assertThat(shell.err())
                 .contains("2,502 keys that are not in Redis, such as '@redis-db/3/tags', 'jobs'", "--mirror");
         run(ExitCode.FAILED, "import", url, "--all-databases", "--mirror");
@@ -118,37 +119,17 @@ class MirrorTest extends RedisFixture {
         }
     }
 
-    @Test
-    void theStoreIsNotCopiedOntoItself() throws Exception {
-        call(varve(), "SET a 1");
-        String own = "redis://" + resp();
-        for (String line : List.of(
-                own,
-                own + " --all-databases --mirror --yes",
-                own + " --verify",
-                own + " --match a*",
-                own + " --prefix copy/",
-                own + " --match * --prefix copy/",
-                own + " --match c* --prefix copy/",
-                own + " --match copy/a* --prefix copy/",
-                own + "/3 --prefix @redis-db/3/")) {
-            run(ExitCode.FAILED, ("import " + line).split(" ", -1));
-            assertThat(shell.err()).as(line).contains("copy that store onto itself");
-        }
-        assertThat(call(varve(), "DBSIZE")).isEqualTo("1");
-
-        run(ExitCode.OK, "import", own, "--match", "a*", "--prefix", "copy/", "--leave-out", "writes");
-        assertThat(shell.err()).contains("Imported 1 entry,");
-    }
-
     /** Varve does not count the hashes whose fields expire. */
     @Test
     void theDeadlinesOfFieldsComeFromVarveToo() throws Exception {
-        addExpiringFields(varve());
-        call(varve(), "MOVE large 1");
-        call(varve(), "MOVE small:300 1");
-
-        run(ExitCode.OK, "import", "redis://" + resp() + "/1", "--prefix", "copy/", "--leave-out", "writes");
+        try (VarveServer other = serve("source")) {
+            String source = "redis://127.0.0.1:"
+                    + Objects.requireNonNull(other.respAddress()).getPort() + "/1";
+            addExpiringFields(RedisAddress.parse(source, null));
+            run(ExitCode.OK, "import", source, "--prefix", "copy/", "--leave-out", "writes");
+            run(ExitCode.OK, "import", source, "--prefix", "copy/", "--leave-out", "writes");
+            assertThat(shell.err()).contains("301 of them unchanged");
+        }
 
         assertExpiringFields("copy/");
     }

@@ -25,6 +25,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -131,6 +132,38 @@ class MoveOnShardsTest extends FollowFixture {
     private void verify(RedisAddress redis) {
         succeed("import " + as("", redis) + " --all-databases --verify --tolerance 1m");
         assertThat(shell.out()).contains("no difference").doesNotContain("not compared");
+    }
+
+    @Test
+    void anImportKeepsOtherValuesInEachShardAndNoNodeIsItsOwnTarget() throws Exception {
+        enableShards();
+        String entries = IntStream.range(0, 600)
+                .mapToObj(i -> "{\"key\":\"%s%d\",\"value\":\"1\"}\n".formatted("0bx".charAt(i % 3), i))
+                .collect(Collectors.joining());
+        String part = "{\"key\":\"queue\",\"type\":\"list\",\"part\":%d,\"items\":[\"job%<d\"]}\n";
+        Path file = Files.writeString(directory.resolve("in.ndjson"), entries + part.formatted(0) + part.formatted(1));
+        String line = "import " + file + " --resume " + directory.resolve("journal");
+        try (Tripwire wire = new Tripwire(server.httpAddress().getPort(), "job1", () -> {
+                    throw new Tripwire.Cut();
+                })
+                .repeating()) {
+            assertThat(shell.run((line + " --wait 1ms --url " + wire.url()).split(" ", -1)))
+                    .isEqualTo(ExitCode.FAILED);
+        }
+        succeed(line + " --restart");
+        send(varve(), "INCR b1", "INCR x2", "DEL 00");
+        assertThat(shell.run(line.split(" ", -1))).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("2 keys, and keeps them: 'b1', 'x2'.");
+        assertThat(call(varve(), "GET x2") + call(varve(), "GET 00") + call(varve(), "LLEN queue"))
+                .isEqualTo("212");
+
+        String other = "redis://127.0.0.1:"
+                + Objects.requireNonNull(node("n2").respAddress()).getPort();
+        use(Stream.of(node("n3")));
+        for (String command : List.of("export", "import")) {
+            assertThat(shell.run(command, other, "--overwrite")).isEqualTo(ExitCode.FAILED);
+            assertThat(shell.err()).contains("copy that store onto itself");
+        }
     }
 
     @Test

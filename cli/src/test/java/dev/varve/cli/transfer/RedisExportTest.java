@@ -4,7 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.client.CollectionPart;
+import dev.varve.client.VarveClient;
+import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.network.FreePort;
+import dev.varve.transfer.Outage;
+import dev.varve.transfer.redis.OwnStore;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisSink;
@@ -234,8 +238,15 @@ class RedisExportTest extends RedisFixture {
     @Test
     void aCollectionThatComesAgainIsNotDoubled() throws Exception {
         RedisAddress redis = startRedis();
-        RedisTarget target = new RedisTarget(redis, node -> RedisConnection.open(node, null, TIMEOUT));
-        try (RedisSink sink = new RedisSink(target, Map.of(), SILENT)) {
+        try (VarveClient client = VarveClient.connect(url(server));
+                RedisSink sink = new RedisSink(
+                        new RedisTarget(
+                                redis,
+                                node -> RedisConnection.open(node, null, TIMEOUT),
+                                new OwnStore(client, url(server), new Outage(TIMEOUT, Ticker.system(), _ -> {}))),
+                        Map.of(),
+                        false,
+                        SILENT)) {
             sink.write(part("again", "list", "a"));
             sink.write(part("again", "list", "b"));
             sink.write(part("gone", "stream", "group", "g", "0-0", "0"));

@@ -18,7 +18,7 @@ class UsageAdviceTest extends AdviceFixture {
     @Test
     @Follows({
         "--allow-empty-source and --replace-live-data are for Redis and its files.",
-        "--check, --verify, --mirror, --resp and --output are for Redis and its files.",
+        "--check, --verify, --mirror and --resp are for Redis and its files.",
         "--match, --all-databases, --ask-replica, --redis-tls-cert, --redis-tls-key and --redis-tls-name are for Redis",
         "--columns, --header and --delimiter are for CSV.",
         "--columns takes two or three columns, such as --columns id,name",

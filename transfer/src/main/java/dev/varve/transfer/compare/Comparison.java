@@ -1,6 +1,6 @@
 package dev.varve.transfer.compare;
 
-import static dev.varve.transfer.compare.KeySummary.NEVER;
+import static dev.varve.transfer.summary.KeySummary.NEVER;
 
 import dev.varve.client.Entry;
 import dev.varve.client.RangeQuery;
@@ -10,6 +10,8 @@ import dev.varve.transfer.Wording;
 import dev.varve.transfer.compare.Difference.Kind;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.redis.RedisScope;
+import dev.varve.transfer.summary.KeySummary;
+import dev.varve.transfer.summary.Summarizer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

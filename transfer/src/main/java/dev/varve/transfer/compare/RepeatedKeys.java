@@ -7,6 +7,7 @@ import dev.varve.client.Keys;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.summary.KeySummary;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -1,5 +1,6 @@
 package dev.varve.transfer.compare;
 
+import dev.varve.transfer.summary.KeySummary;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.summary.KeySummary;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;

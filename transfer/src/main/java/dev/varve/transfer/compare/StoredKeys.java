@@ -11,6 +11,8 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.client.WriteBatch;
 import dev.varve.transfer.Outage;
+import dev.varve.transfer.summary.KeySummary;
+import dev.varve.transfer.summary.Summarizer;
 import java.time.InstantSource;
 import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;

@@ -6,6 +6,7 @@ import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisScope;
+import dev.varve.transfer.summary.KeySummary;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;

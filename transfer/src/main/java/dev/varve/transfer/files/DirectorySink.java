@@ -3,6 +3,7 @@ package dev.varve.transfer.files;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.PrivateFiles;
+import dev.varve.transfer.Streams;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.exporter.FileSink;
 import java.io.IOException;
@@ -75,12 +76,29 @@ public final class DirectorySink implements FileSink {
                 overwrite
                         ? PrivateFiles.open(file, StandardOpenOption.TRUNCATE_EXISTING)
                         : PrivateFiles.create(file))) {
-            value.transferTo(out);
+            try {
+                value.transferTo(out);
+            } catch (IOException e) {
+                Files.delete(file); // The next export would take the beginning for somebody's file.
+                throw e;
+            }
         } catch (FileAlreadyExistsException e) {
+            if (has(file, value)) {
+                return null;
+            }
             throw new TransferException("The file " + file + " exists already. Use --overwrite to replace it.", e);
         }
         syncs.add(file);
         return null;
+    }
+
+    private static boolean has(Path file, InputStream value) throws IOException {
+        if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
+            return false;
+        }
+        try (InputStream existing = Files.newInputStream(file)) {
+            return Streams.haveSameBytes(existing, value);
+        }
     }
 
     /** Makes the directory and those above it; returns false if one of them is a file. */

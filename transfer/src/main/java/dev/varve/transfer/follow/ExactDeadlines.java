@@ -12,9 +12,15 @@ import java.util.Objects;
 /** Sets deadlines through the target's port for Redis clients. HTTP only takes the time that is left. */
 public record ExactDeadlines(Port.Opener opener, Outage outage) implements Deadlines {
 
+    /** Allows for the error with which the clock of the server is known. */
+    private static final long MARGIN_MILLIS = 2000;
+
     private static final String SCRIPT = """
             for i, key in ipairs(KEYS) do
-              redis.call('PEXPIREAT', key, ARGV[i])
+              local shift = redis.call('PEXPIRETIME', key) - ARGV[2 * i - 1]
+              if shift > 0 and shift <= tonumber(ARGV[2 * i]) then
+                redis.call('PEXPIREAT', key, ARGV[2 * i - 1])
+              end
             end
             """;
 
@@ -24,7 +30,10 @@ public record ExactDeadlines(Port.Opener opener, Outage outage) implements Deadl
             long aheadMillis = clockAheadMillis(port);
             List<byte[]> command = Rewriter.of("EVAL", SCRIPT, deadlines.size());
             deadlines.forEach(deadline -> command.add(deadline.key()));
-            deadlines.forEach(deadline -> command.add(Numbers.text(deadline.millis() + aheadMillis)));
+            for (Deadline deadline : deadlines) {
+                command.add(Numbers.text(deadline.millis() + aheadMillis));
+                command.add(Numbers.text(deadline.lateMillis() + MARGIN_MILLIS));
+            }
             port.call("set a deadline", command);
         }
     }

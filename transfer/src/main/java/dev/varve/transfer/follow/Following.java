@@ -3,6 +3,7 @@ package dev.varve.transfer.follow;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.KeyMapping;
+import dev.varve.transfer.redis.OwnStore;
 import dev.varve.transfer.redis.Promotions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
@@ -47,8 +48,8 @@ public final class Following {
     }
 
     /** Returns when the move is finished. An interrupt of this thread, while it shows the lag, is a {@link #stop}. */
-    public void run() {
-        Masters masters = new Masters(address, connector, promotions);
+    public void run(OwnStore target) {
+        Masters masters = new Masters(address, connector, promotions, target);
         SourceWatch watch = new SourceWatch(move, masters);
         watch.requireAllDatabases();
         move.countSourceBy(watch::keys);

@@ -1,6 +1,7 @@
 package dev.varve.transfer.follow;
 
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.redis.OwnStore;
 import dev.varve.transfer.redis.Promotions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisCluster;
@@ -27,13 +28,14 @@ final class Masters {
     private volatile Map<Slots, RedisAddress> known;
 
     /** @throws TransferException if the source cannot be followed */
-    Masters(RedisAddress address, RedisSource.Connector connector, Promotions promotions) {
+    Masters(RedisAddress address, RedisSource.Connector connector, Promotions promotions, OwnStore target) {
         this.address = address;
         this.connector = connector;
         this.promotions = promotions;
         try (RedisConnection redis = connector.connect(address)) {
             var _ = redis.call("PING"); // Its error asks for a missing password.
             RedisInfo info = RedisInfo.of(redis, address);
+            target.requireOtherThan(info);
             var _ = offset(info);
             promotions.note(info);
             isCluster = info.isInCluster();

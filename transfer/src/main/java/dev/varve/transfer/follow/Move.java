@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
  * A move as its target knows it. From the first copied key to the last step, the target has one key with a
  * {@link Position} for each master: {@code @redis-db/move/one/PREFIX/SLOTS}, or {@code all} in place of {@code one}
  * for all databases. The prefix is percent-encoded, and the slots are a digest. The last step replaces these keys
- * by one that has {@code finished} in place of the slots, and deletes the {@link StoredReplicas}. Thread-safe.
+ * by one that has {@code finished} in place of the slots, and deletes the keys of the {@link StoredReplicas} and of the
+ * {@link LibraryCopy}. Thread-safe.
  */
 public final class Move {
 
@@ -58,6 +59,7 @@ public final class Move {
      * @param patience how long the source or the target may be away
      * @param parallel how many requests a copy has in flight
      * @param restarts whether to copy again, although the position allows to go on
+     * @param overwrites whether the libraries of functions that the target has may be replaced
      * @param mirrors whether the keys of the scope are to be replaced
      * @param isConfirmed whether they may be deleted for that
      * @param allowsEmptySource whether they may be deleted although the source has lost its keys
@@ -68,6 +70,7 @@ public final class Move {
             Duration patience,
             int parallel,
             boolean restarts,
+            boolean overwrites,
             boolean mirrors,
             boolean isConfirmed,
             boolean allowsEmptySource,
@@ -137,6 +140,10 @@ public final class Move {
     /** Returns patience for a source. */
     Outage newOutage() {
         return new Outage(options.patience, ticker, display::say);
+    }
+
+    boolean overwrites() {
+        return options.overwrites;
     }
 
     boolean leavesOut(Loss.Kind kind) {
@@ -228,7 +235,13 @@ public final class Move {
         if (keys > 0 && isLive && !options.replacesLiveData) {
             throw UnfinishedMoves.liveData(options.mirrors && options.isConfirmed ? "" : "--mirror --yes ");
         }
-        if (keys > 0 && !(options.mirrors && options.isConfirmed)) {
+        if (!(options.mirrors && options.isConfirmed)) {
+            requireNone(keys);
+        }
+    }
+
+    private void requireNone(long keys) {
+        if (keys > 0) {
             throw new TransferException("The target has " + Wording.count(keys, "key") + " where this import writes."
                     + " Commands such as INCR need an exact copy, so nothing was imported. Add "
                     + (options.mirrors ? "--yes" : "--mirror --yes")
@@ -263,7 +276,7 @@ public final class Move {
 
     /** Returns whether a key is a reminder for later imports: neither data, nor the position of an unfinished move. */
     public static boolean isMark(byte[] key) {
-        return RedisKey.isState(key) && (isFinishedMark(key) || StoredReplicas.isKey(key));
+        return RedisKey.isState(key) && (isFinishedMark(key) || StoredReplicas.isKey(key) || LibraryCopy.isKey(key));
     }
 
     /** Returns whether a key of Varve only says that a move has finished. */
@@ -386,6 +399,9 @@ public final class Move {
 
     /** Stores that a master needs a new copy, and returns that position. */
     synchronized Position reset(Slots slots) {
+        if (wasEmpty && foreign.contains(stateKey(slots)) && !(options.mirrors && options.isConfirmed)) {
+            requireNone(count(slots)); // A program may have written while Redis prepared its snapshot.
+        }
         requireFullSource(slots);
         Position copying = new Position(origin, Position.COPYING, ticker.nanos(), 0, true, 0);
         WriteBatch batch = new WriteBatch();
@@ -459,8 +475,7 @@ public final class Move {
                             Journal.none(ticker),
                             target.outage(),
                             task,
-                            options.parallel,
-                            false)
+                            new Importer.Options(options.parallel, false, true))
                     .run(snapshot);
         } catch (TransferException e) {
             // Commands would miss a skipped key, so that option is not there.
@@ -590,6 +605,7 @@ public final class Move {
         WriteBatch ending = requiring(marks).put(bytes(statePrefix + FINISHED), bytes(FINISHED));
         marks.keySet().forEach(key -> ending.delete(bytes(key)));
         target.scan(StoredReplicas.range(scope.mapping()), replica -> ending.delete(replica.key()));
+        target.scan(LibraryCopy.range(scope), library -> ending.delete(library.key()));
         require(target.writeIf(ending) || positions().isEmpty());
         display.say("Set " + Wording.count(deadlines, "deadline") + ". The move is finished.");
     }

@@ -62,7 +62,9 @@ final class Delays {
         String why = whyInexact();
         if (why == null) {
             try {
-                exact.set(late.items.stream().map(Item::deadline).toList());
+                exact.set(late.items.stream()
+                        .map(item -> new Deadlines.Deadline(item.key(), item.deadlineMillis(), late.millis))
+                        .toList());
                 return;
             } catch (TransferException e) {
                 why = e.getMessage();

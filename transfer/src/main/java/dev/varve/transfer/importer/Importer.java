@@ -2,9 +2,10 @@ package dev.varve.transfer.importer;
 
 import dev.varve.client.CollectionPart;
 import dev.varve.client.ConditionFailedException;
-import dev.varve.client.EntryJson;
+import dev.varve.client.Entry;
 import dev.varve.client.Keys;
 import dev.varve.client.Listed;
+import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.PutOptions;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
@@ -20,9 +21,8 @@ import dev.varve.transfer.Outage;
 import dev.varve.transfer.Parts;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
-import java.io.ByteArrayOutputStream;
+import dev.varve.transfer.importer.ExistingKeys.Finding;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,13 +33,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.core.JsonGenerator;
-import tools.jackson.core.ObjectWriteContext;
 
 /**
  * Sends the items of a source, several requests at once. Items go in batches, since a batch costs the server
  * hardly more than a put. The last one of several items with the same key wins, also over interruptions. The
  * parts of a collection go one after the other: see {@link PartSequence}.
+ *
+ * <p>Unless it overwrites, a write requires that its keys are absent. Only if that fails are they read and compared.
  *
  * <p>One thread calls {@link #run}; the workers of the {@link Flight} are virtual threads.
  */
@@ -58,18 +58,20 @@ public final class Importer {
     private final Outage outage;
     private final Meter progress;
     private final boolean keepGoing;
+    private final boolean overwrites;
     private final Flight flight;
     private final Delays delays;
+    private final OwnWrites own = new OwnWrites();
+    private final ExistingKeys existing;
+    private final Conflicts conflicts = new Conflicts();
 
     private final AtomicLong sent = new AtomicLong();
     private final AtomicLong sentBytes = new AtomicLong();
     private final AtomicLong refused = new AtomicLong();
+    private final AtomicLong equal = new AtomicLong();
 
-    /** Whether the server is of 0.1.0, whose only batches are those of text without a time to live. */
-    private volatile boolean hasOnlyTextBatches;
-
-    /** Whether the server is of a version without collections. */
-    private volatile boolean hasOnlyStrings;
+    /** From the first conflict on, the journal gets nothing. So the next run finds that conflict and all later ones. */
+    private volatile boolean hasHadConflict;
 
     /** The sequences of the parts in flight, by the ordinals of the parts. */
     private final Map<Long, PartSequence> sequences = new ConcurrentHashMap<>();
@@ -82,44 +84,43 @@ public final class Importer {
      *
      * @param sent entries that the server acknowledged now
      * @param sentBytes bytes of their values
+     * @param equal those of them that the server had already, with the same value
      * @param skipped entries that it had acknowledged in an earlier run
      * @param refused entries that it refused, if that does not end the import
+     * @param conflicts keys for which it keeps other values
      * @param losses deadlines that are late
      */
-    public record Result(long sent, long sentBytes, long skipped, long refused, List<Loss> losses) {}
+    public record Result(
+            long sent,
+            long sentBytes,
+            long equal,
+            long skipped,
+            long refused,
+            Conflicts conflicts,
+            List<Loss> losses) {}
 
-    /** An item and its value, as text if it is some. */
-    private record Ready(
-            Item item,
-            byte[] value,
-            @Nullable String keyText,
-            @Nullable String valueText) {
-        static Ready of(Item item, byte[] value) {
-            String keyText = EntryJson.utf8(item.key());
-            boolean goesAlone = value.length > Flight.BATCH_BYTES_MAX; // So it needs no copy as text.
-            return new Ready(item, value, keyText, keyText == null || goesAlone ? null : EntryJson.utf8(value));
-        }
+    /**
+     * How to import.
+     *
+     * @param parallel the most requests at once
+     * @param keepGoing whether the import goes on after an entry that is refused
+     * @param overwrites whether it replaces the values that the server has
+     */
+    public record Options(int parallel, boolean keepGoing, boolean overwrites) {}
 
-        /** Whether {@code /batchput}, which servers of all versions have, can store it. */
-        boolean isPlainText() {
-            return valueText != null && item.ttl() == null && item.part() == null;
-        }
-    }
+    /** An item and its value, which is empty for a part. */
+    private record Ready(Item item, byte[] value) {}
 
     public Importer(
-            VarveClient client,
-            Deadlines deadlines,
-            Journal journal,
-            Outage outage,
-            Meter progress,
-            int parallel,
-            boolean keepGoing) {
+            VarveClient client, Deadlines deadlines, Journal journal, Outage outage, Meter progress, Options options) {
         this.client = client;
         this.journal = journal;
         this.outage = outage;
         this.progress = progress;
-        this.keepGoing = keepGoing;
-        this.flight = new Flight(parallel, this::work);
+        this.keepGoing = options.keepGoing();
+        this.overwrites = options.overwrites();
+        this.existing = new ExistingKeys(client, outage, own);
+        this.flight = new Flight(options.parallel(), this::work);
         this.delays = new Delays(deadlines);
     }
 
@@ -141,6 +142,7 @@ public final class Importer {
         long nextSample = 0;
         byte[] probeKey = null;
         Exception sourceFailure = null;
+        Item waitingPart = null; // Only the next item shows whether it is the last part.
         try {
             while (flight.failure() == null) {
                 Item item;
@@ -150,10 +152,9 @@ public final class Importer {
                     sourceFailure = e; // What was read before is sent.
                     break;
                 }
-                if (open != null && (item == null || !open.continuesWith(item))) {
-                    journal.acknowledge(open.close());
-                    delays.correct(open.takeLate());
-                    open = null;
+                if (waitingPart != null) {
+                    addPart(waitingPart, item);
+                    waitingPart = null;
                 }
                 if (item == null) {
                     journal.checkEnd(count);
@@ -169,11 +170,18 @@ public final class Importer {
                     progress.step(item.steps());
                     continue;
                 }
+                CollectionPart part = item.part();
                 if (!journal.contains(item)) {
-                    add(item);
+                    if (part == null) {
+                        flight.add(item);
+                    } else {
+                        waitingPart = item;
+                    }
                     continue;
                 }
-                CollectionPart part = item.part();
+                if (part == null && !overwrites && !(item.value() instanceof Item.StreamedValue)) {
+                    own.addValue(item.key(), item.value().read());
+                }
                 boolean beginsKey =
                         part == null || (part.part() == 0 && !part.items().isEmpty());
                 if (beginsKey && skipped++ >= nextSample && !journal.mayHaveEnded(item, now())) {
@@ -191,16 +199,15 @@ public final class Importer {
         if (probeKey != null) {
             checkStore(probeKey); // The server may have come back from an outage with an empty directory.
         }
-        return new Result(sent.get(), sentBytes.get(), skipped, refused.get(), delays.losses());
+        return new Result(sent.get(), sentBytes.get(), equal.get(), skipped, refused.get(), conflicts, delays.losses());
     }
 
-    private void add(Item item) {
-        if (item.part() != null) {
-            open = open == null ? new PartSequence(item.key()) : open;
-            open.add();
-            sequences.put(item.ordinal(), open);
-        }
-        flight.add(item);
+    private void addPart(Item part, @Nullable Item next) {
+        PartSequence sequence =
+                open != null ? open : new PartSequence(part.key(), client, outage, overwrites ? null : existing);
+        open = sequence.add(next) ? sequence : null;
+        sequences.put(part.ordinal(), sequence);
+        flight.add(part);
     }
 
     private PartSequence sequence(Item item) {
@@ -283,8 +290,7 @@ public final class Importer {
         List<Ready> batch = new ArrayList<>(items.size());
         for (Item item : items) {
             CollectionPart part = item.part();
-            if (part != null
-                    && (part.part() > 0 || hasOnlyStrings || !sequence(item).isSingle())) {
+            if (part != null && (part.part() > 0 || !sequence(item).isSingle())) {
                 putAlone(item, part);
                 continue;
             }
@@ -294,7 +300,7 @@ public final class Importer {
             }
             byte[] value = part == null ? read(item) : new byte[0];
             if (value != null) {
-                batch.add(Ready.of(item, value));
+                batch.add(new Ready(item, value));
             }
         }
         if (!batch.isEmpty()) {
@@ -324,10 +330,19 @@ public final class Importer {
         }
         MeteredValue value = new MeteredValue(item, progress);
         long sentAt = Delays.nowMillis();
+        Finding finding;
+        boolean mayBeStored = false;
         while (true) {
             try {
-                client.put(item.key(), item.valueBytes(), value, new PutOptions(item.timeLeft(), null, false));
+                // The server tests the condition of an upload only at its end.
+                finding = overwrites ? Finding.ABSENT : existing.compareLong(item);
+                if (finding == Finding.ABSENT) {
+                    client.put(
+                            item.key(), item.valueBytes(), value, new PutOptions(item.timeLeft(), null, !overwrites));
+                }
                 break;
+            } catch (ConditionFailedException e) {
+                outage.answered();
             } catch (IOException | TransferException e) {
                 refuse(item, "Cannot read " + Keys.show(item.key()) + ": " + Wording.failure(e), null);
                 return;
@@ -336,14 +351,24 @@ public final class Importer {
                     refuse(item, "The server refused " + Keys.show(item.key()) + ": " + e.getMessage(), refusal);
                     return;
                 }
+                mayBeStored |= e instanceof OutcomeUnknownException;
                 outage.pauseOrThrow(e);
             }
         }
         outage.answered();
-        delays.correct(Delays.late(List.of(item), sentAt));
+        if (finding == Finding.ABSENT || (finding == Finding.LATE && mayBeStored)) {
+            delays.correct(Delays.late(List.of(item), sentAt));
+        } else {
+            progress.step(item.steps());
+            if (finding != Finding.EQUAL) {
+                conflict(item);
+                return;
+            }
+            equal.incrementAndGet();
+        }
         sent.incrementAndGet();
         sentBytes.addAndGet(item.valueBytes());
-        journal.acknowledge(List.of(item));
+        record(List.of(item));
         remove(List.of(item));
     }
 
@@ -354,111 +379,181 @@ public final class Importer {
             putAlone(first, first.part());
             return;
         }
-        boolean isPlainText = entries.stream().allMatch(Ready::isPlainText);
-        if (entries.size() > 1 && !isPlainText && hasOnlyTextBatches) {
-            for (Ready entry : entries) {
-                put(List.of(entry));
-            }
-            return;
-        }
-        List<Item> items = entries.stream().map(Ready::item).toList();
-        int repeats = 0;
+        long firstSentAt = Delays.nowMillis();
+        boolean mayBeStored = false;
+        String expected = null;
         while (true) {
             try {
                 long sentAt = Delays.nowMillis();
-                if (entries.size() == 1) {
-                    put(entries.getFirst());
-                } else if (isPlainText) {
-                    client.putBatch(json(entries));
-                } else {
-                    write(entries);
-                }
+                String revision = write(entries, expected);
                 outage.answered();
-                Delays.Late late = Delays.late(items, sentAt);
-                if (late != null && delays.mustRepeat(repeats++)) {
-                    continue;
-                }
-                delays.correct(late);
-                acknowledged(entries);
+                acknowledged(entries, keepDeadlines(entries, revision, sentAt));
                 return;
+            } catch (ConditionFailedException e) {
+                outage.answered();
+                String found = e.revision();
+                if (entries.size() == 1 && (found == null || existing.isOwn(first.key(), found))) {
+                    expected = found;
+                } else {
+                    compare(entries, mayBeStored ? firstSentAt : -1);
+                    return;
+                }
             } catch (RefusedException e) {
                 if (e.status() >= 500) {
                     outage.pauseOrThrow(e);
                 } else if (entries.size() == 1) {
-                    Item item = entries.getFirst().item();
-                    String why = item.ttl() != null && e.code().equals(ErrorCode.NO_SUCH_ROUTE.code())
-                            ? "This server is too old for \"ttl\". Upgrade it, or remove that member."
-                            : e.getMessage();
-                    refuse(item, "The server refused " + Keys.show(item.key()) + ": " + why, e);
+                    refuse(first, "The server refused " + Keys.show(first.key()) + ": " + e.getMessage(), e);
                     return;
                 } else {
-                    if (e.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
-                        hasOnlyTextBatches = true;
-                    }
                     int half = entries.size() / 2;
                     put(entries.subList(0, half));
                     put(entries.subList(half, entries.size()));
                     return;
                 }
             } catch (VarveException e) {
+                mayBeStored |= e instanceof OutcomeUnknownException;
                 outage.pauseOrThrow(e);
             }
         }
     }
 
-    private void write(List<Ready> entries) {
+    /**
+     * Writes entries, and returns the revision.
+     *
+     * @param expected the revision that all keys must have; null if they must be absent, unless the import overwrites
+     */
+    private String write(List<Ready> entries, @Nullable String expected) {
+        boolean ifAbsent = expected == null && !overwrites;
+        if (entries.size() == 1) { // A value of any length, without a copy as JSON.
+            Ready entry = entries.getFirst();
+            return client.put(
+                    entry.item().key(),
+                    entry.value(),
+                    new PutOptions(entry.item().timeLeft(), expected, ifAbsent));
+        }
         WriteBatch batch = new WriteBatch();
         for (Ready entry : entries) {
             Item item = entry.item();
+            if (ifAbsent) {
+                batch.ifAbsent(item.key());
+            } else if (expected != null) {
+                batch.ifRevision(item.key(), expected);
+            }
             if (item.part() == null) {
                 batch.put(item.key(), entry.value(), item.timeLeft());
             } else {
                 batch.put(item.current(item.part()));
             }
         }
-        client.write(batch);
+        return client.write(batch).revision();
+    }
+
+    /** Corrects the deadlines of entries whose write was slow. Returns the revision that they have then. */
+    private String keepDeadlines(List<Ready> entries, String written, long sentAtMillis) {
+        List<Item> items = entries.stream().map(Ready::item).toList();
+        String revision = written;
+        Delays.Late late = Delays.late(items, sentAtMillis);
+        for (int repeats = 0; late != null && delays.mustRepeat(repeats); repeats++) {
+            long sentAt = Delays.nowMillis();
+            try {
+                revision = write(entries, overwrites ? null : revision);
+                late = Delays.late(items, sentAt);
+            } catch (VarveException e) { // Such as a write of another client. The entries are stored in any case.
+                late = Delays.late(items, sentAtMillis);
+                break;
+            }
+        }
+        delays.correct(late);
+        return revision;
+    }
+
+    /**
+     * Deals with entries of which the server has some keys already.
+     *
+     * @param lostAtMillis when they were sent by a request that has got no answer; -1 if there was none
+     */
+    private void compare(List<Ready> entries, long lostAtMillis) throws IOException {
+        List<Ready> absent = new ArrayList<>();
+        List<Ready> same = new ArrayList<>();
+        List<Item> late = new ArrayList<>();
+        for (Ready entry : entries) {
+            Item item = entry.item();
+            Listed contents = item.part() != null ? item.part() : new Entry(item.key(), entry.value());
+            Finding finding = existing.compare(item, new ExistingKeys.Contents().add(contents));
+            if (finding == Finding.ABSENT) {
+                absent.add(entry);
+            } else if (finding == Finding.EQUAL) {
+                same.add(entry);
+            } else if (finding == Finding.LATE && lostAtMillis >= 0) {
+                same.add(entry);
+                late.add(item);
+            } else if (finding == Finding.MAYBE_OWN && entries.size() > 1) {
+                put(List.of(entry)); // The answer to a single write has the revision of its key.
+            } else {
+                progress.step(item.steps());
+                conflict(item);
+            }
+        }
+        delays.correct(Delays.late(late, lostAtMillis));
+        equal.addAndGet(same.size());
+        acknowledged(same, null);
+        if (!absent.isEmpty()) {
+            put(absent);
+        }
     }
 
     /** Stores a part of a collection by a request of its own. */
     private void putAlone(Item item, CollectionPart part) throws IOException {
         PartSequence sequence = sequence(item);
-        String what = "the " + part.type() + " " + Keys.show(item.key());
+        if (sequence.isRefused()) {
+            remove(List.of(item));
+            return;
+        }
+        long sentAt = Delays.nowMillis();
         try {
-            if (sequence.isRefused()) {
-                remove(List.of(item));
-                return;
-            } else if (!hasOnlyStrings) {
-                long sentAt = Delays.nowMillis();
-                sequence.send(item, part, client, outage);
-                Delays.Late late = Delays.late(List.of(item), sentAt);
-                for (int repeats = 0; late != null && delays.mustRepeat(repeats); repeats++) {
-                    sentAt = Delays.nowMillis();
-                    sequence.sendDeadline(item, part, client, outage);
-                    late = Delays.late(List.of(item), sentAt);
-                }
-                sequence.noteLate(late);
-                acknowledged(List.of(Ready.of(item, new byte[0])));
-                delays.correct(sequence.takeLate());
-                return;
-            }
+            sequence.send(item, part);
         } catch (RefusedException e) {
             if (e.status() >= 500) {
                 throw e;
             }
-            if (!knowsNoCollections(e)) {
-                sequence.refuse();
-                refuse(
-                        item,
-                        e instanceof ConditionFailedException
-                                ? "Another client has changed " + what + " during its import, so it is incomplete."
-                                : "The server refused part " + part.part() + " of " + what + ": " + reason(e),
-                        e);
+            sequence.refuse();
+            String what = "the " + part.type() + " " + Keys.show(item.key());
+            refuse(
+                    item,
+                    e instanceof ConditionFailedException
+                            ? "Another client has changed " + what + " during its import, so it is incomplete."
+                            : "The server refused part " + part.part() + " of " + what + ": " + reason(e),
+                    e);
+            return;
+        }
+        ExistingKeys.Contents withheld = sequence.withheld();
+        if (sequence.isAtLastPart() && withheld == null) {
+            keepDeadline(item, part, sequence, sentAt);
+        } else if (sequence.isAtLastPart() && withheld != null) {
+            if (existing.compare(item, withheld) != Finding.EQUAL) {
+                progress.step(item.steps());
+                conflict(item);
                 return;
             }
-            hasOnlyStrings = true;
+            equal.incrementAndGet();
         }
-        sequence.refuse();
-        skip(item, "Skipping " + what + ": this server is too old for collections. Upgrade it.");
+        acknowledged(List.of(new Ready(item, new byte[0])), sequence.isAtLastPart() ? sequence.revision() : null);
+    }
+
+    /** Corrects the deadline of a collection whose last part was slow. Each part sets it again. */
+    private void keepDeadline(Item item, CollectionPart part, PartSequence sequence, long sentAtMillis) {
+        Delays.Late late = Delays.late(List.of(item), sentAtMillis);
+        for (int repeats = 0; late != null && delays.mustRepeat(repeats); repeats++) {
+            long sentAt = Delays.nowMillis();
+            try {
+                sequence.sendDeadline(item, part);
+                late = Delays.late(List.of(item), sentAt);
+            } catch (ConditionFailedException e) {
+                late = Delays.late(List.of(item), sentAtMillis);
+                break;
+            }
+        }
+        delays.correct(late);
     }
 
     private static String reason(RefusedException refusal) {
@@ -468,53 +563,41 @@ public final class Importer {
                 : message;
     }
 
-    private static boolean knowsNoCollections(RefusedException refusal) {
-        return refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code())
-                || (refusal.code().equals(ErrorCode.MALFORMED_BODY.code())
-                        && String.valueOf(refusal.getMessage()).contains("\"type\" is unknown"));
-    }
-
-    private void put(Ready entry) {
-        Item item = entry.item();
-        Duration ttl = item.timeLeft();
-        if (ttl == null) {
-            client.put(item.key(), entry.value()); // Servers of any version can do this.
-        } else {
-            client.put(item.key(), entry.value(), PutOptions.defaults().withTtl(ttl));
-        }
-    }
-
-    private static byte[] json(List<Ready> entries) {
-        ByteArrayOutputStream json = new ByteArrayOutputStream();
-        try (JsonGenerator generator = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), json)) {
-            generator.writeStartObject();
-            for (Ready entry : entries) {
-                generator.writeStringProperty(entry.keyText(), entry.valueText());
-            }
-            generator.writeEndObject();
-        }
-        return json.toByteArray();
-    }
-
-    private void acknowledged(List<Ready> entries) throws IOException {
+    /** @param revision that of the collections which are now complete; null if this import has not written them */
+    private void acknowledged(List<Ready> entries, @Nullable String revision) throws IOException {
         List<Item> items = entries.stream().map(Ready::item).toList();
         List<Item> whole = new ArrayList<>(items.size());
-        for (Item item : items) {
-            if (item.part() == null) {
-                sent.incrementAndGet();
-                whole.add(item);
-            } else {
-                sent.addAndGet(sequence(item).isNew() ? 1 : 0);
-                sentBytes.addAndGet(Parts.valueBytes(item.part()));
-                whole.addAll(sequence(item).acknowledge(item));
+        for (Ready entry : entries) {
+            Item item = entry.item();
+            List<Item> done =
+                    item.part() == null ? List.of(item) : sequence(item).acknowledge(item);
+            whole.addAll(done);
+            sent.addAndGet(done.isEmpty() ? 0 : 1);
+            sentBytes.addAndGet(item.part() == null ? entry.value().length : Parts.valueBytes(item.part()));
+            if (!overwrites && item.part() == null) {
+                own.addValue(item.key(), entry.value());
+            } else if (!overwrites && revision != null) {
+                own.addRevision(item.key(), revision);
             }
         }
-        journal.acknowledge(whole);
+        record(whole);
         remove(items);
-        for (Ready entry : entries) {
-            progress.step(entry.item().steps());
-            sentBytes.addAndGet(entry.value().length);
+        items.forEach(item -> progress.step(item.steps()));
+    }
+
+    /** Notes items whose keys the server has completely. */
+    private void record(List<Item> items) throws IOException {
+        if (hasHadConflict) {
+            items.forEach(item -> conflicts.remove(item.key()));
+        } else {
+            journal.acknowledge(items);
         }
+    }
+
+    private void conflict(Item item) {
+        hasHadConflict = true;
+        conflicts.add(item.key());
+        remove(List.of(item));
     }
 
     private void remove(List<Item> items) {
@@ -526,10 +609,6 @@ public final class Importer {
         if (!keepGoing) {
             throw new TransferException(message + KEEP_GOING, refusal);
         }
-        skip(item, message);
-    }
-
-    private void skip(Item item, String message) {
         if (refused.incrementAndGet() <= REFUSALS_SHOWN_MAX) {
             progress.say(message);
         }

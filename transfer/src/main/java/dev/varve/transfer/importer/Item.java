@@ -106,11 +106,9 @@ public record Item(
     }
 
     /** For an item that {@link #hasDeadline}. */
-    Deadlines.Deadline deadline() {
-        return new Deadlines.Deadline(
-                key,
-                Objects.requireNonNull(ttlStart).toEpochMilli()
-                        + Objects.requireNonNull(ttl).toMillis());
+    long deadlineMillis() {
+        return Objects.requireNonNull(ttlStart).toEpochMilli()
+                + Objects.requireNonNull(ttl).toMillis();
     }
 
     /** Returns the time to live for a write that is sent now. */

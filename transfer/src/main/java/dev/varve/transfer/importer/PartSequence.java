@@ -2,6 +2,7 @@ package dev.varve.transfer.importer;
 
 import dev.varve.client.CollectionPart;
 import dev.varve.client.ConditionFailedException;
+import dev.varve.client.Entry;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
@@ -16,9 +17,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of one collection that follow each other in a source. A later part of a list must take effect exactly once,
- * and two rules ensure that:
+ * and no part may replace what another client has written. These rules ensure that:
  *
  * <ul>
+ *   <li>The first part requires that the key is absent, or has a revision that an import has given it: see
+ *       {@link Marker}. Otherwise no part is sent, and all are compared with the existing key.
  *   <li>A later part requires the revision that the part before has given the key. So a repeated request adds nothing.
  *   <li>The journal gets all parts at once, after the last one. So the next run begins again with part 0.
  * </ul>
@@ -28,15 +31,23 @@ import org.jspecify.annotations.Nullable;
 final class PartSequence {
 
     private final byte[] key;
+    private final VarveClient client;
+    private final Outage outage;
+
+    /** Null if the import overwrites. */
+    private final @Nullable ExistingKeys existing;
 
     // Guarded by this.
     private final List<Item> stored = new ArrayList<>();
     private int added;
     private boolean isClosed;
-    private Delays.@Nullable Late late;
+    private boolean beginsAgain;
 
     /** The revision of the key; null if it does not exist, or if that is not known. */
     private volatile @Nullable String revision;
+
+    /** The items that the server has stored; -1 before the first write. */
+    private volatile long storedItems = -1;
 
     /** Whether the key has expired between two parts, which makes the others needless. */
     private volatile boolean hasExpired;
@@ -44,66 +55,54 @@ final class PartSequence {
     /** Whether a field with a deadline is stored. The server may delete it at any time, which changes the revision. */
     private volatile boolean datesFields;
 
+    /** The parts so far, if the server has a key that must stay. */
+    private volatile ExistingKeys.@Nullable Contents withheld;
+
     private volatile boolean isRefused;
 
-    PartSequence(byte[] key) {
+    PartSequence(byte[] key, VarveClient client, Outage outage, @Nullable ExistingKeys existing) {
         this.key = key;
+        this.client = client;
+        this.outage = outage;
+        this.existing = existing;
     }
 
     // ---- The journal ----
 
-    /** Returns whether an item is a further part of this collection. */
-    boolean continuesWith(Item item) {
-        return item.part() != null && item.part().part() > 0 && Arrays.equals(item.key(), key);
-    }
-
-    /** Announces a part that will be sent. */
-    synchronized void add() {
+    /**
+     * Announces a part that will be sent. Returns whether the sequence goes on.
+     *
+     * @param next the item behind the part; null at the end of the source
+     */
+    synchronized boolean add(@Nullable Item next) {
         added++;
+        CollectionPart part = next != null && Arrays.equals(next.key(), key) ? next.part() : null;
+        beginsAgain = part != null && part.part() == 0;
+        isClosed = part == null || beginsAgain;
+        return !isClosed;
     }
 
-    /** No more parts follow. Returns the items that the journal gets now. */
-    synchronized List<Item> close() {
-        isClosed = true;
-        return whole();
-    }
-
-    /** The server has acknowledged a part. Returns the items that the journal gets now. */
+    /** A part is done with. Returns the items that the journal gets now. */
     synchronized List<Item> acknowledge(Item item) {
         stored.add(item.withoutContents());
-        return whole();
-    }
-
-    /** Returns whether the server has acknowledged none of the parts yet. */
-    synchronized boolean isNew() {
-        return stored.isEmpty();
-    }
-
-    /**
-     * Returns whether the collection is known to have one part. Only such a part may share a batch: in a sharded
-     * cluster, the revision of a batch is not that of all its keys.
-     */
-    synchronized boolean isSingle() {
-        return isClosed && added == 1;
-    }
-
-    private List<Item> whole() {
         return isClosed && stored.size() == added ? List.copyOf(stored) : List.of();
     }
 
-    /** Notes whether the deadline is late. Each part sets it again. */
-    synchronized void noteLate(Delays.@Nullable Late ofLastPart) {
-        late = ofLastPart;
+    /**
+     * Returns whether the collection has one part. Only such a part may share a batch: in a sharded cluster, the
+     * revision of a batch is not that of all its keys.
+     */
+    synchronized boolean isSingle() {
+        return isClosed && added == 1 && !beginsAgain;
     }
 
-    /** Returns a late deadline once, when all parts are stored. An earlier correction would change the revision. */
-    synchronized Delays.@Nullable Late takeLate() {
-        if (!isClosed || stored.size() < added) {
-            return null;
-        }
-        Delays.Late taken = late;
-        late = null;
-        return taken;
+    /** Returns whether the part that is being sent is the last one. */
+    synchronized boolean isAtLastPart() {
+        return isClosed && stored.size() + 1 == added;
+    }
+
+    private synchronized boolean completesKey() {
+        return isAtLastPart() && !beginsAgain;
     }
 
     /** A part was not stored, so the following ones must not be sent. */
@@ -117,13 +116,15 @@ final class PartSequence {
 
     // ---- The server ----
 
-    /** Notes the revision of the write that has stored a part. */
-    private void written(CollectionPart part, @Nullable String writeRevision) {
-        boolean exists = !part.items().isEmpty() || (part.part() > 0 && revision != null);
-        revision = exists ? writeRevision : null;
-        if (part.type().equals("hash") && part.items().stream().anyMatch(item -> item.size() > 2)) {
-            datesFields = true;
-        }
+    /** Returns the revision that the last part has given the key; null if the key does not exist. */
+    @Nullable
+    String revision() {
+        return revision;
+    }
+
+    /** Returns the parts that were not sent, because the key exists; null if they were sent. */
+    ExistingKeys.@Nullable Contents withheld() {
+        return withheld;
     }
 
     /**
@@ -132,28 +133,46 @@ final class PartSequence {
      * @throws RefusedException if the server refuses it. A {@link ConditionFailedException} means that another client
      *     has changed the key since the part before
      */
-    void send(Item item, CollectionPart part, VarveClient client, Outage outage) {
+    void send(Item item, CollectionPart part) {
+        send(item, part, completesKey());
+    }
+
+    private void send(Item item, CollectionPart part, boolean isLast) {
         boolean mayBeStored = false;
         while (!hasExpired) {
+            ExistingKeys.Contents compared = withheld;
+            if (compared != null) {
+                compared.add(part);
+                return;
+            }
             String expected = revision;
             try {
-                written(part, client.write(batch(item.current(part), expected)).revision());
+                written(
+                        part,
+                        client.write(batch(item.current(part), expected, isLast))
+                                .revision());
                 outage.answered();
                 return;
             } catch (ConditionFailedException e) {
-                if (mayBeStored && e.revision() != null) {
-                    written(part, e.revision());
+                String found = e.revision();
+                if (existing != null && storedItems < 0) {
+                    replaceOrWithhold(existing, found);
+                } else if (mayBeStored && found != null && isStored(part, found, isLast)) {
+                    written(part, found);
                     return;
-                } else if (expected == null) {
-                    revision = e.revision();
-                } else if (e.revision() == null && part.ttl() != null) {
+                } else if (expected == null && existing == null) {
+                    revision = found;
+                } else if (found == null && part.ttl() != null) {
                     hasExpired = true;
                 } else {
+                    if (existing != null) {
+                        existing.deleteMarker(key, found);
+                    }
                     throw e;
                 }
             } catch (RefusedException e) {
                 if (isTooLarge(e) && part.items().size() > 1) {
-                    sendHalves(item, part, client, outage);
+                    sendHalves(item, part, isLast);
                     return;
                 }
                 outage.pauseOrThrow(e);
@@ -164,19 +183,77 @@ final class PartSequence {
         }
     }
 
-    /** Sets the deadline of a stored part again, by a later part without items. */
-    void sendDeadline(Item item, CollectionPart part, VarveClient client, Outage outage) {
-        if (revision != null) {
-            send(item, new CollectionPart(key, part.type(), 1, List.of(), part.ttl()), client, outage);
+    /** Decides about the key that the first part has found. */
+    private void replaceOrWithhold(ExistingKeys keys, @Nullable String found) {
+        if (found == null || keys.isOwn(key, found)) {
+            revision = found;
+        } else {
+            keys.deleteMarker(key, found);
+            withheld = new ExistingKeys.Contents();
         }
     }
 
-    private WriteBatch batch(CollectionPart part, @Nullable String expected) {
-        WriteBatch batch = new WriteBatch().put(part);
-        if (part.part() == 0 || datesFields) { // These do no harm twice.
-            return batch;
+    /** Returns whether a request without an answer has given the key its revision, and not another client. */
+    private boolean isStored(CollectionPart part, String found, boolean isLast) {
+        if (existing == null || Marker.of(key) == null) {
+            return true;
         }
-        return expected == null ? batch.ifAbsent(key) : batch.ifRevision(key, expected);
+        Entry marker = existing.marker(key);
+        return marker == null
+                ? isLast
+                : !isLast && found.equals(marker.revision()) && Arrays.equals(marker.value(), markerValue(part));
+    }
+
+    private byte[] markerValue(CollectionPart part) {
+        return Marker.value(Math.max(0, storedItems) + part.items().size());
+    }
+
+    /** Notes the revision of the write that has stored a part. */
+    private void written(CollectionPart part, String writeRevision) {
+        boolean exists = !part.items().isEmpty() || (part.part() > 0 && revision != null);
+        revision = exists ? writeRevision : null;
+        storedItems = Math.max(0, storedItems) + part.items().size();
+        if (part.type().equals("hash") && part.items().stream().anyMatch(item -> item.size() > 2)) {
+            datesFields = true;
+        }
+    }
+
+    /** Sets the deadline of the stored parts again, by a part without items, unless another client has written. */
+    void sendDeadline(Item item, CollectionPart part) {
+        String expected = revision;
+        if (expected == null) {
+            return;
+        }
+        while (true) {
+            CollectionPart empty = new CollectionPart(key, part.type(), 1, List.of(), item.timeLeft());
+            try {
+                revision = client.write(
+                                new WriteBatch().ifRevision(key, expected).put(empty))
+                        .revision();
+                outage.answered();
+                return;
+            } catch (VarveException e) {
+                outage.pauseOrThrow(e);
+            }
+        }
+    }
+
+    private WriteBatch batch(CollectionPart part, @Nullable String expected, boolean isLast) {
+        WriteBatch batch = new WriteBatch();
+        if (datesFields) { // These do no harm twice, and a merge keeps the fields of other clients.
+            batch = existing == null ? batch.put(part) : batch.merge(part);
+        } else if (existing == null && part.part() == 0) {
+            batch.put(part);
+        } else {
+            (expected == null ? batch.ifAbsent(key) : batch.ifRevision(key, expected)).put(part);
+        }
+        byte[] marker = Marker.of(key);
+        if (marker != null && existing != null && !isLast) {
+            batch.put(marker, markerValue(part), part.ttl());
+        } else if (marker != null && isLast && (part.part() > 0 || expected != null)) {
+            batch.delete(marker);
+        }
+        return batch;
     }
 
     private static boolean isTooLarge(RefusedException refusal) {
@@ -184,18 +261,10 @@ final class PartSequence {
                 || refusal.code().equals(ErrorCode.TOO_LARGE.code());
     }
 
-    private void sendHalves(Item item, CollectionPart part, VarveClient client, Outage outage) {
+    private void sendHalves(Item item, CollectionPart part, boolean isLast) {
         List<List<byte[]>> items = part.items();
         int half = items.size() / 2;
-        send(
-                item,
-                new CollectionPart(key, part.type(), part.part(), items.subList(0, half), part.ttl()),
-                client,
-                outage);
-        send(
-                item,
-                new CollectionPart(key, part.type(), 1, items.subList(half, items.size()), part.ttl()),
-                client,
-                outage);
+        send(item, new CollectionPart(key, part.type(), part.part(), items.subList(0, half), part.ttl()), false);
+        send(item, new CollectionPart(key, part.type(), 1, items.subList(half, items.size()), part.ttl()), isLast);
     }
 }

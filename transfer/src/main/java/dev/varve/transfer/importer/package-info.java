@@ -5,8 +5,9 @@
  * {@link dev.varve.transfer.importer.Importer} sends several at once, and notes in the
  * {@link dev.varve.transfer.importer.Journal} which the server has acknowledged. The next run skips those.
  *
- * <p>A put is repeated until it is acknowledged, which does no harm. {@code PartSequence} does the same for the parts
- * of a collection, which must not be added twice.
+ * <p>Unless the import overwrites, each write requires that its key is absent. {@code ExistingKeys} compares a key that
+ * exists: it is equal, or one of the {@link dev.varve.transfer.importer.Conflicts}. So a put can be repeated until it
+ * is acknowledged. {@code PartSequence} does the same for the parts of a collection, which must not be added twice.
  */
 @NullMarked
 package dev.varve.transfer.importer;

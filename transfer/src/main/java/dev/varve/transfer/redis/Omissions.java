@@ -84,10 +84,10 @@ public final class Omissions {
                                     + " Select the user's own keys with --match.";
                         case CHANGED ->
                             "Missing or not exact, because they changed while they were read: " + keys
-                                    + " Stop the writers, and import them again.";
+                                    + " Stop the writers, and import them again with --overwrite.";
                         case FIELD_EXPIRY ->
                             "Redis refused HPEXPIRETIME, so the fields of these hashes do not expire: " + keys
-                                    + " Allow that command, and import them again.";
+                                    + " Allow that command, and import them again with --overwrite.";
                         case OLD_TARGET ->
                             "This Redis is too old for fields that expire, so the fields of these hashes stay for ever: "
                                     + keys + " Export to Redis 7.4, Valkey 9 or later.";

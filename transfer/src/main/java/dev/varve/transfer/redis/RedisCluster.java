@@ -18,7 +18,7 @@ import java.util.Map;
  */
 public record RedisCluster(Map<RedisAddress, List<String>> masters) {
 
-    private static final int SLOTS = 16_384;
+    static final int SLOTS = 16_384;
 
     /**
      * A line of {@code CLUSTER NODES}.

@@ -8,12 +8,14 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The writes to one Redis server whose replies have not been read. For one thread. */
 final class RedisPipeline {
 
-    private record Sent(RedisKey key, byte[] command, Consumer<@Nullable Object> reader) {}
+    private record Sent(
+            RedisKey key, byte[] command, Predicate<Refusal> isExpected, Consumer<@Nullable Object> reader) {}
 
     private final RedisAddress address;
     private final RedisConnection redis;
@@ -50,8 +52,9 @@ final class RedisPipeline {
         return null;
     }
 
-    /** @param reader gets the reply later, unless it is an error */
-    void send(RedisKey key, byte[][] command, Consumer<@Nullable Object> reader) throws IOException {
+    /** @param reader gets the reply later, unless it is an error that is not expected */
+    void send(RedisKey key, byte[][] command, Predicate<Refusal> isExpected, Consumer<@Nullable Object> reader)
+            throws IOException {
         Refusal refusal = select(key.database());
         if (refusal != null) {
             throw new TransferException(address + " refuses database " + key.database() + ": "
@@ -59,7 +62,7 @@ final class RedisPipeline {
                     + " to another Redis, with --prefix @redis-db/" + key.database() + "/ --strip-prefix.");
         }
         redis.send(command);
-        unanswered.add(new Sent(key, command[0], reader));
+        unanswered.add(new Sent(key, command[0], isExpected, reader));
     }
 
     /**
@@ -72,7 +75,7 @@ final class RedisPipeline {
         while (!unanswered.isEmpty()) {
             Sent sent = unanswered.removeFirst();
             Object reply = redis.receive();
-            if (reply instanceof Refusal refusal) {
+            if (reply instanceof Refusal refusal && !sent.isExpected().test(refusal)) {
                 throw new TransferException(address + " refused " + new String(sent.command(), UTF_8) + " of "
                         + sent.key() + ": " + sentence(refusal) + remedy(refusal));
             }

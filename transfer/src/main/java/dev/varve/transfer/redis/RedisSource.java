@@ -6,9 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.client.CollectionPart;
 import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
-import dev.varve.protocol.RespStatus;
 import dev.varve.redis.Database;
-import dev.varve.redis.Glob;
 import dev.varve.redis.StringItem;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
@@ -36,7 +34,6 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
@@ -175,24 +172,9 @@ public final class RedisSource implements Source {
         }
     }
 
-    /**
-     * Returns whether this source is the target itself, and the import writes keys that it also reads. A copy into
-     * another database is possible, and so is one to a prefix that the pattern excludes.
-     *
-     * @param incarnation returns that of the target's store. It is called only if the source is a Varve
-     */
-    public boolean wouldReadItsOwnWrites(Supplier<String> incarnation) {
-        String own = info.fields().get(RespStatus.INFO_FIELD);
-        Database written = Database.ofKey(prefix, Database.COUNT);
-        boolean isSameDatabase = allDatabases || written.number() == address.database();
-        return own != null && isSameDatabase && mayMatchKeysWith(written.name(prefix)) && own.equals(incarnation.get());
-    }
-
-    /** Only the text before the pattern's first wildcard can rule that out. */
-    private boolean mayMatchKeysWith(byte[] beginning) {
-        byte[] fixed = match == null ? new byte[0] : new Glob(match).prefix();
-        int common = Math.min(fixed.length, beginning.length);
-        return Arrays.equals(fixed, 0, common, beginning, 0, common);
+    /** Throws a {@link TransferException} if this source is the target itself. */
+    public void requireOtherThan(OwnStore target) {
+        target.requireOtherThan(info);
     }
 
     /** Returns the further databases with keys. */
@@ -291,11 +273,11 @@ public final class RedisSource implements Source {
                     "Import cannot tell whether " + now.info().address().place() + " has taken writes meanwhile,"
                             + " since this user gets no count of changes from INFO. Give the user +info."));
         } else if (now.hasWritesSince(before)) {
-            losses.add(
-                    new Loss(
-                            Loss.Kind.WRITES,
-                            now.describeSince(before, "during the import", RedisClients.of(server))
-                                    + " Varve may lack these writes. Stop the writers and repeat the import, or use --follow."));
+            losses.add(new Loss(
+                    Loss.Kind.WRITES,
+                    now.describeSince(before, "during the import", RedisClients.of(server))
+                            + " Varve may lack these writes. Stop the writers, and repeat the import with --overwrite,"
+                            + " or use --follow."));
         }
         losses.addAll(promotions.find(now.info(), say));
         Loss databases = allDatabases ? null : ofOtherDatabases(server, now);

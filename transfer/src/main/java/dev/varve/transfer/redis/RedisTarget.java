@@ -1,5 +1,6 @@
 package dev.varve.transfer.redis;
 
+import dev.varve.client.Keys;
 import dev.varve.redis.Database;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
@@ -12,6 +13,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +26,7 @@ public final class RedisTarget implements AutoCloseable {
 
     private static final int UNANSWERED_COMMANDS_MAX = 1000;
     private static final int UNANSWERED_BYTES_MAX = 1 << 20;
+    private static final int EXAMPLES_MAX = 10;
 
     /** What not every Redis has. A command of the same release shows it, whatever version a server claims. */
     enum Feature {
@@ -61,11 +65,15 @@ public final class RedisTarget implements AutoCloseable {
     private int unansweredCommands;
     private long unansweredBytes;
 
-    /** Connects, and checks that each server takes writes and is new enough. */
-    public RedisTarget(RedisAddress address, RedisSource.Connector connector) {
+    /**
+     * Connects, and checks that each server takes writes and is new enough.
+     *
+     * @param source the store that is exported
+     */
+    public RedisTarget(RedisAddress address, RedisSource.Connector connector, OwnStore source) {
         this.address = address;
         try {
-            masters = findMasters(connector);
+            masters = findMasters(connector, source);
             for (RedisAddress master : masters.stream().distinct().toList()) {
                 nodes.put(master, new RedisPipeline(master, RedisSource.connect(connector, master)));
             }
@@ -77,15 +85,15 @@ public final class RedisTarget implements AutoCloseable {
         }
     }
 
-    private List<RedisAddress> findMasters(RedisSource.Connector connector) {
+    private List<RedisAddress> findMasters(RedisSource.Connector connector, OwnStore source) {
         try (RedisConnection redis = RedisSource.connect(connector, address)) {
             if (redis.ask("PING") instanceof Refusal refusal
                     && !refusal.message().startsWith("NOPERM")) {
                 throw RedisConnection.refused(refusal);
             }
-            return RedisInfo.of(redis, address).isInCluster()
-                    ? RedisCluster.of(redis, address).mastersBySlot()
-                    : List.of(address);
+            RedisInfo info = RedisInfo.of(redis, address);
+            source.requireOtherThan(info);
+            return info.isInCluster() ? RedisCluster.of(redis, address).mastersBySlot() : List.of(address);
         } catch (IOException e) {
             throw RedisSource.unreachable(address, e);
         }
@@ -136,11 +144,30 @@ public final class RedisTarget implements AutoCloseable {
                             + " Allow that command, or use --overwrite.");
                 } else if (keys > 0) {
                     throw new TransferException(node.address().withDatabase(number) + " is not empty: it has "
-                            + Wording.count(keys, "key") + ". Keys that were deleted in Varve would stay there. Empty"
-                            + " it first, or use --overwrite to replace keys and keep the others.");
+                            + Wording.count(keys, "key") + examples(node.connection()) + ". Nothing was exported."
+                            + " Name an empty Redis. Only if you can do without the values that it has for the keys of"
+                            + " Varve, add --overwrite. Keys that were deleted in Varve then stay there.");
                 }
             }
         });
+    }
+
+    /** Names some keys of the selected database, if the user may list them. */
+    private static String examples(RedisConnection redis) throws IOException {
+        if (redis.ask("SCAN", "0") instanceof List<?> page
+                && page.getLast() instanceof List<?> keys
+                && !keys.isEmpty()) {
+            return keys.stream()
+                    .limit(EXAMPLES_MAX)
+                    .map(key -> Keys.show((byte[]) key))
+                    .collect(Collectors.joining(", ", ", such as ", ""));
+        }
+        return "";
+    }
+
+    /** Returns the name under which a collection is built. */
+    byte[] temporaryName(RedisKey key) {
+        return masters.size() == 1 ? TemporaryName.of(key.name()) : TemporaryName.inSlotOf(key.name());
     }
 
     /** Sends a command about a key. An error is thrown by a later call. */
@@ -150,8 +177,13 @@ public final class RedisTarget implements AutoCloseable {
 
     /** @param reader gets the reply during a later call */
     void send(RedisKey key, byte[][] command, Consumer<@Nullable Object> reader) {
+        send(key, command, _ -> false, reader);
+    }
+
+    /** @param isExpected selects the errors that the reader gets, and that are not thrown */
+    void send(RedisKey key, byte[][] command, Predicate<Refusal> isExpected, Consumer<@Nullable Object> reader) {
         RedisAddress master = masters.get(masters.size() == 1 ? 0 : RedisCluster.slot(key.name()));
-        on(Objects.requireNonNull(nodes.get(master)), node -> node.send(key, command, reader));
+        on(Objects.requireNonNull(nodes.get(master)), node -> node.send(key, command, isExpected, reader));
         for (byte[] word : command) {
             unansweredBytes += word.length;
         }
@@ -163,9 +195,9 @@ public final class RedisTarget implements AutoCloseable {
     }
 
     /** Loads libraries on each master. */
-    void load(Map<String, byte[]> libraries) {
+    void load(Map<String, byte[]> libraries, boolean overwrites) {
         onEach(node -> {
-            RedisFunctions.Refused refused = RedisFunctions.load(node.connection(), libraries);
+            RedisFunctions.Refused refused = RedisFunctions.load(node.connection(), libraries, overwrites);
             if (refused.count() > 0) {
                 throw new TransferException(refused.reasons());
             }

@@ -30,6 +30,7 @@ final class StreamExport {
 
     private final RedisTarget target;
     private final RedisKey key;
+    private final byte[] name;
     private final Runnable reportLoss;
 
     private final List<List<byte[]>> held = new ArrayList<>();
@@ -41,10 +42,16 @@ final class StreamExport {
     private long entries;
     private boolean hasLoss;
 
-    /** @param reportLoss is called once if pending entries are lost */
-    StreamExport(RedisTarget target, RedisKey key, Runnable reportLoss) {
+    /**
+     * Writes nothing yet.
+     *
+     * @param name the name under which the stream is built, in the hash slot of the key
+     * @param reportLoss is called once if pending entries are lost
+     */
+    StreamExport(RedisTarget target, RedisKey key, byte[] name, Runnable reportLoss) {
         this.target = target;
         this.key = key;
+        this.name = name;
         this.reportLoss = reportLoss;
     }
 
@@ -77,16 +84,16 @@ final class StreamExport {
 
     private void claimDeleted(List<byte[]> pending) {
         createGroup(pending);
-        target.send(key, "XADD", key.name(), pending.get(2), "deleted", "");
+        target.send(key, "XADD", name, pending.get(2), "deleted", "");
         claim(pending);
-        target.send(key, "XTRIM", key.name(), "MAXLEN", 0);
-        target.send(key, "XSETID", key.name(), "0-0");
+        target.send(key, "XTRIM", name, "MAXLEN", 0);
+        target.send(key, "XSETID", name, "0-0");
     }
 
     private void write(List<byte[]> item) {
         switch (text(item, 0)) {
             case "entry" -> {
-                List<Object> words = new ArrayList<>(List.of("XADD", key.name()));
+                List<Object> words = new ArrayList<>(List.of("XADD", name));
                 words.addAll(item.subList(1, item.size()));
                 target.send(key, words.toArray());
                 entries++;
@@ -97,7 +104,7 @@ final class StreamExport {
             }
             case "consumer" -> {
                 if (target.has(Feature.IDLE_CONSUMERS)) {
-                    target.send(key, "XGROUP", "CREATECONSUMER", key.name(), item.get(1), item.get(2));
+                    target.send(key, "XGROUP", "CREATECONSUMER", name, item.get(1), item.get(2));
                 }
             }
             case "pending" -> claim(item);
@@ -111,7 +118,7 @@ final class StreamExport {
     /** Creates the group that an item names, unless it exists. */
     private void createGroup(List<byte[]> item) {
         if (groups.putIfAbsent(text(item, 1), List.of()) == null) {
-            target.send(key, "XGROUP", "CREATE", key.name(), item.get(1), "0", "MKSTREAM");
+            target.send(key, "XGROUP", "CREATE", name, item.get(1), "0", "MKSTREAM");
         }
     }
 
@@ -121,9 +128,8 @@ final class StreamExport {
         byte[] id = pending.get(2);
         List<Object> words = new ArrayList<>(
                 StreamItems.isReleased(pending) && target.has(Feature.RELEASED_ENTRIES)
-                        ? List.of("XNACK", key.name(), group, "FAIL", "IDS", 1, id)
-                        : List.of(
-                                "XCLAIM", key.name(), group, pending.get(3), 0, id, "TIME", pending.get(4), "JUSTID"));
+                        ? List.of("XNACK", name, group, "FAIL", "IDS", 1, id)
+                        : List.of("XCLAIM", name, group, pending.get(3), 0, id, "TIME", pending.get(4), "JUSTID"));
         words.addAll(List.of("RETRYCOUNT", pending.get(5), "FORCE"));
         target.send(key, strings(words.toArray()), reply -> {
             boolean isLost = reply instanceof List<?> claimed ? claimed.isEmpty() : Objects.equals(reply, 0L);
@@ -137,15 +143,14 @@ final class StreamExport {
     /** The positions of the groups come last, since Redis may cap their counts by that of the added entries. */
     private void setIds(List<byte[]> ids) {
         if (entries == 0 && groups.isEmpty()) {
-            target.send(key, "XADD", key.name(), "MAXLEN", 0, "0-1", "deleted", "");
+            target.send(key, "XADD", name, "MAXLEN", 0, "0-1", "deleted", "");
         }
         long added = Math.max(entries, Long.parseLong(text(ids, 3)));
         sendWithCounters(
-                List.of("XSETID", key.name(), ids.get(1)), List.of("ENTRIESADDED", added, "MAXDELETEDID", ids.get(2)));
+                List.of("XSETID", name, ids.get(1)), List.of("ENTRIESADDED", added, "MAXDELETEDID", ids.get(2)));
         for (List<byte[]> group : groups.values()) {
             sendWithCounters(
-                    List.of("XGROUP", "SETID", key.name(), group.get(1), group.get(2)),
-                    List.of("ENTRIESREAD", group.get(3)));
+                    List.of("XGROUP", "SETID", name, group.get(1), group.get(2)), List.of("ENTRIESREAD", group.get(3)));
         }
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.summary.KeySummary;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;

@@ -1,4 +1,4 @@
-package dev.varve.transfer.compare;
+package dev.varve.transfer.summary;
 
 import java.io.DataInput;
 import java.io.DataOutput;
@@ -14,7 +14,7 @@ import java.io.IOException;
  * @param firstFieldDeadline when the first field of a hash expires
  * @param lastFieldDeadline when a hash has lost all its fields
  */
-record KeySummary(
+public record KeySummary(
         byte[] key,
         String type,
         long size,
@@ -24,19 +24,31 @@ record KeySummary(
         long firstFieldDeadline,
         long lastFieldDeadline) {
 
-    static final long NEVER = Long.MAX_VALUE;
+    public static final long NEVER = Long.MAX_VALUE;
 
     /** A summary of which only the key counts. */
-    static KeySummary of(byte[] key) {
+    public static KeySummary of(byte[] key) {
         return new KeySummary(key, "", 0, 0, 0, NEVER, NEVER, NEVER);
     }
 
     /** When the key ceases to exist. */
-    long end() {
+    public long end() {
         return Math.min(deadline, lastFieldDeadline);
     }
 
-    void write(DataOutput out) throws IOException {
+    /**
+     * Returns whether both keys have the same type and contents, whatever their own deadlines.
+     *
+     * @param nowMillis the fields that expire are not compared if one of them may have expired by this time
+     */
+    public boolean hasContentsOf(KeySummary other, long nowMillis) {
+        return type.equals(other.type)
+                && digest == other.digest
+                && (secondDigest == other.secondDigest
+                        || Math.min(firstFieldDeadline, other.firstFieldDeadline) <= nowMillis);
+    }
+
+    public void write(DataOutput out) throws IOException {
         out.writeInt(key.length);
         out.write(key);
         out.writeUTF(type);
@@ -48,7 +60,7 @@ record KeySummary(
         }
     }
 
-    static KeySummary read(DataInput in) throws IOException {
+    public static KeySummary read(DataInput in) throws IOException {
         byte[] key = new byte[in.readInt()];
         in.readFully(key);
         String type = in.readUTF();

@@ -1,4 +1,4 @@
-package dev.varve.transfer.compare;
+package dev.varve.transfer.summary;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;

@@ -1,6 +1,6 @@
-package dev.varve.transfer.compare;
+package dev.varve.transfer.summary;
 
-import static dev.varve.transfer.compare.KeySummary.NEVER;
+import static dev.varve.transfer.summary.KeySummary.NEVER;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.CollectionPart;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * Turns entries and the parts of collections into a summary of each key. A digest is the sum of 64 bits of each item's
  * SHA-256, so neither the order of members nor the cut into parts matters. For one thread.
  */
-final class Summarizer {
+public final class Summarizer {
 
     private static final byte[] HYPERLOGLOG = "HYLL".getBytes(ISO_8859_1);
 
@@ -48,12 +48,12 @@ final class Summarizer {
     private long firstFieldDeadline;
     private long lastFieldDeadline;
 
-    Summarizer(InstantSource clock, Consumer<KeySummary> summaries) {
+    public Summarizer(InstantSource clock, Consumer<KeySummary> summaries) {
         this(clock, LongUnaryOperator.identity(), summaries);
     }
 
     /** @param realDeadline converts each deadline of a key or field */
-    Summarizer(InstantSource clock, LongUnaryOperator realDeadline, Consumer<KeySummary> summaries) {
+    public Summarizer(InstantSource clock, LongUnaryOperator realDeadline, Consumer<KeySummary> summaries) {
         this.clock = clock;
         this.realDeadline = realDeadline;
         this.summaries = summaries;
@@ -64,7 +64,7 @@ final class Summarizer {
         }
     }
 
-    void add(Entry entry) {
+    public void add(Entry entry) {
         end();
         byte[] value = entry.value();
         if (value.length >= CACHED_COUNT_TO
@@ -77,7 +77,7 @@ final class Summarizer {
     }
 
     /** A first part with the key of the open collection replaces that collection. */
-    void add(CollectionPart part) {
+    public void add(CollectionPart part) {
         if (!Arrays.equals(key, part.key())) {
             end();
         }
@@ -151,7 +151,7 @@ final class Summarizer {
     }
 
     /** Passes on the open collection. Only a stream exists without members. */
-    void end() {
+    public void end() {
         byte[] open = key;
         key = null;
         if (open != null && (size > 0 || type.equals("stream"))) {
