@@ -248,9 +248,9 @@ class CollectionCommandsTest {
                 }
                 return new Reply(200, answer.body(), 400_000);
             })) {
-                exported = out("export", "-", "--url", proxy.url());
+                exported = out("export", "-", "--leave-out", "writes", "--url", proxy.url());
             }
-            assertThat(shell.err()).contains("from 2 snapshots", "Exported " + (deleted ? 2 : 3) + " entries");
+            assertThat(shell.err()).contains("broke off", "Exported " + (deleted ? 2 : 3) + " entries");
             String state = out("export", "-");
             client.deletePrefix(new byte[0]);
             load(exported);

@@ -3,9 +3,11 @@ package dev.varve.client;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.http.HttpTimeoutException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
@@ -19,10 +21,14 @@ import tools.jackson.core.ObjectReadContext;
  */
 public final class RangeReader implements AutoCloseable {
 
+    private static final Waiter CLOCK = Waiter.system();
+
     private final InputStream body;
     private final String revision;
     private final JsonParser parser;
     private final boolean keysOnly;
+    private final boolean countsFromStart;
+    private final long startNanos = CLOCK.nanoTime();
     private byte @Nullable [] lastKey;
 
     /** The key of a collection of which more parts may follow, or null. */
@@ -38,11 +44,15 @@ public final class RangeReader implements AutoCloseable {
     private byte @Nullable [] following;
 
     RangeReader(InputStream body, String revision) {
-        this(body, revision, false);
+        this(body, revision, false, false);
     }
 
-    /** @param keysOnly whether entries may lack a value */
-    RangeReader(InputStream body, String revision, boolean keysOnly) {
+    /**
+     * @param keysOnly whether entries may lack a value
+     * @param countsFromStart whether each time to live in the body counts from the start of the response
+     */
+    RangeReader(InputStream body, String revision, boolean keysOnly, boolean countsFromStart) {
+        this.countsFromStart = countsFromStart;
         this.keysOnly = keysOnly;
         this.body = body;
         this.revision = revision;
@@ -103,10 +113,25 @@ public final class RangeReader implements AutoCloseable {
                 endCollection();
                 partsKey = part.key();
             }
-            return listed;
+            return countsFromStart ? current(listed) : listed;
         } catch (JacksonException | EntryJson.MalformedEntryException e) {
             throw interrupted(e);
         }
+    }
+
+    /** Returns an entry with the time that its key has left now. The entry may have waited in buffers for long. */
+    private Listed current(Listed listed) {
+        Duration atStart = listed.ttl();
+        if (atStart == null) {
+            return listed;
+        }
+        long passedMillis = TimeUnit.NANOSECONDS.toMillis(CLOCK.nanoTime() - startNanos);
+        Duration left = Duration.ofMillis(Math.max(1, atStart.toMillis() - passedMillis));
+        return switch (listed) {
+            case Entry entry -> new Entry(entry.key(), entry.value(), left);
+            case CollectionPart part -> new CollectionPart(part.key(), part.type(), part.part(), part.items(), left);
+            case CollectionInfo info -> new CollectionInfo(info.key(), info.type(), info.size(), left);
+        };
     }
 
     private void endCollection() {

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Headers;
+import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
@@ -372,7 +373,9 @@ public final class VarveClient implements AutoCloseable {
 
     private RangeReader entriesWith(String parameter, RangeQuery range, @Nullable String consistency) {
         try {
-            return range(target(parameter, range).with(QueryParameters.CONSISTENCY, consistency), range.keysOnly());
+            RequestTarget target = target(parameter, range).with(QueryParameters.CONSISTENCY, consistency);
+            String accept = parameter.equals(QueryParameters.ITEMS) ? KeysJson.TTL_FROM_START : null;
+            return range(Call.get(target.text()).with("Accept", accept), range.keysOnly());
         } catch (RefusedException e) {
             if (!ErrorResponses.knowsNoCollections(e)) {
                 throw e;
@@ -432,9 +435,14 @@ public final class VarveClient implements AutoCloseable {
     }
 
     private RangeReader range(RequestTarget target, boolean keysOnly) {
-        Transport.Answer<InputStream> answer = transport.send(Call.get(target.text()), BodyHandlers.ofInputStream());
+        return range(Call.get(target.text()), keysOnly);
+    }
+
+    private RangeReader range(Call call, boolean keysOnly) {
+        Transport.Answer<InputStream> answer = transport.send(call, BodyHandlers.ofInputStream());
         String revision = answer.header(Headers.REVISION);
-        return new RangeReader(answer.body(), revision == null ? "" : revision, keysOnly);
+        boolean countsFromStart = KeysJson.TTL_FROM_START.equals(answer.header("Content-Type"));
+        return new RangeReader(answer.body(), revision == null ? "" : revision, keysOnly, countsFromStart);
     }
 
     /**

@@ -17,6 +17,12 @@ public final class KeysJson {
     /** The media type of an answer in lines. */
     public static final String LINES = "application/x-ndjson";
 
+    /**
+     * The media type of an answer in which each time to live counts from the start of the answer. A client cannot know
+     * how long an entry has waited in buffers. Older servers answer with plain JSON.
+     */
+    public static final String TTL_FROM_START = "application/json; ttl=from-start";
+
     private static final byte[] NOTHING = {};
     private static final byte[] NEXT = EntriesJson.memberBegin("", "next");
     private static final byte[] NEXT64 = EntriesJson.memberBegin("", "next64");

@@ -1,23 +1,32 @@
 package dev.varve.cli.transfer;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
 import dev.varve.client.Listed;
+import dev.varve.client.PutOptions;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
+import dev.varve.client.WriteBatch;
+import dev.varve.protocol.KeysJson;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -127,14 +136,61 @@ class FileDeadlinesTest {
                 {"key":"list","type":"list","part":1,"items":["b"],"expires":"2020-01-01T00:00:00Z"}
                 {"key":"long","type":"string","part":0,"items":[["0","a","2"]],"expires":"2020-01-01T00:00:00Z"}
                 {"key":"long","type":"string","part":1,"items":[["1","b","2"]],"expires":"2020-01-01T00:00:00Z"}
-                {"key":"renewed","value":"old","expires":"2020-01-01 02:00:00+02:00"}
-                {"key":"valid","value":"1","expires":"2999-01-01T00:00:00Z"}
+                {"key":"renewed","value":"old","expires":"2020-01-01 02:00:00+0200"}
+                {"key":"valid","value":"1","expires":"2999-01-01T00:00:00+00"}
                 """;
         run(ExitCode.OK, "put", "renewed", "new");
         imports(ExitCode.FAILED, "in.ndjson", lines + "?");
         imports(ExitCode.OK, "in.ndjson", lines);
         assertThat(shell.err()).contains("1 was there from an earlier run", "Left out 3 keys that have expired.");
         assertThat(hoursLeft()).containsOnlyKeys("renewed", "valid").containsEntry("renewed", -1L);
+    }
+
+    /** Lets at least this time pass on the server. */
+    private void awaitExpiry(Duration ttl) {
+        byte[] key = "timer".getBytes(UTF_8);
+        client.put(key, key, PutOptions.defaults().withTtl(ttl));
+        while (client.get(key) != null) {
+            // Each request takes a moment.
+        }
+    }
+
+    @Test
+    void theTimeThatAnEntryWaitsForASlowExportIsNotAddedToItsLife() {
+        Duration ttl = Duration.ofHours(1);
+        Duration pause = Duration.ofMillis(300);
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < 2; i++) {
+            batch.put(("k" + i).getBytes(UTF_8), new byte[0], ttl);
+        }
+        client.write(batch);
+        try (RangeReader reader = client.entriesWithItems(RangeQuery.prefix(new byte[] {'k'}))) {
+            Duration before = requireNonNull(requireNonNull(reader.nextListed()).ttl());
+            awaitExpiry(pause);
+            assertThat(requireNonNull(reader.nextListed()).ttl()).isLessThan(before.minus(pause.dividedBy(2)));
+        }
+    }
+
+    @Test
+    void theServerCanCountEachTimeToLiveFromTheStartOfItsAnswer() throws Exception {
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < 5000; i++) {
+            batch.put(("k" + i).getBytes(UTF_8), new byte[100], Duration.ofHours(1));
+        }
+        client.write(batch);
+        HttpRequest request = HttpRequest.newBuilder(URI.create(shell.environment.get("VARVE_URL") + "/v1/keys"))
+                .header("Accept", KeysJson.TTL_FROM_START)
+                .build();
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            HttpResponse<String> answer = http.send(request, HttpResponse.BodyHandlers.ofString());
+            assertThat(answer.headers().firstValue("Content-Type")).hasValue(KeysJson.TTL_FROM_START);
+            assertThat(Pattern.compile("[0-9]+ms")
+                            .matcher(answer.body())
+                            .results()
+                            .map(MatchResult::group)
+                            .distinct())
+                    .hasSize(1);
+        }
     }
 
     @Test

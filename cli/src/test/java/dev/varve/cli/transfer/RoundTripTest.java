@@ -168,9 +168,11 @@ class RoundTripTest extends AdviceFixture {
                         .isEqualTo(isKept ? ExitCode.OK : ExitCode.FAILED);
                 if (isKept) {
                     String options = (redis != null ? " --all-databases" : "") + " --url " + url(copy);
+                    // An empty directory is also what a failed export leaves.
+                    boolean isRefused = format.equals("dir") && thing.name().equals("nothing");
                     softly.assertThat(shell.run(words("import " + place + options)))
                             .as(thing.name() + ": " + said())
-                            .isEqualTo(ExitCode.OK);
+                            .isEqualTo(isRefused ? ExitCode.FAILED : ExitCode.OK);
                     softly.assertThat(content(copy, thing)).as(thing.name()).isEqualTo(content(server, thing));
                 }
             }

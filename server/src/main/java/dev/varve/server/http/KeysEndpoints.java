@@ -115,10 +115,15 @@ final class KeysEndpoints {
     }
 
     private static KeyHandler.RangeAnswer page(Content content, @Nullable String accept) {
+        if (KeysJson.TTL_FROM_START.equals(accept)) {
+            return new KeyHandler.RangeAnswer(
+                    KeysJson.TTL_FROM_START,
+                    entries -> new RangeSource(entries, new RangeForm.Page(content, false, entries.timeMicros())));
+        }
         boolean lines = AcceptHeader.names(accept, KeysJson.LINES);
         return new KeyHandler.RangeAnswer(
                 lines ? KeysJson.LINES : AnswerWriter.JSON,
-                entries -> new RangeSource(entries, new RangeForm.Page(content, lines)));
+                entries -> new RangeSource(entries, new RangeForm.Page(content, lines, RangeForm.Page.NOW)));
     }
 
     private static Endpoint.Handler delete(Parameters parameters) {

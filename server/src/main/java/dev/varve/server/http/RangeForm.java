@@ -67,12 +67,19 @@ interface RangeForm {
             SIZE
         }
 
+        static final long NOW = -1;
+
         private final KeysJson json;
         private final Content content;
+        private final long startMicros;
         private byte @Nullable [] lastKey;
 
-        /** @param lines true for a line for each entry */
-        Page(Content content, boolean lines) {
+        /**
+         * @param lines true for a line for each entry
+         * @param startMicros the time from which each time to live counts; {@link #NOW} for that of its entry
+         */
+        Page(Content content, boolean lines, long startMicros) {
+            this.startMicros = startMicros;
             this.json = new KeysJson(lines);
             this.content = content;
         }
@@ -90,7 +97,8 @@ interface RangeForm {
                 json.folder(key);
                 return;
             }
-            long expiresInMillis = entries.expiresInMillis();
+            long expiresInMillis =
+                    startMicros == NOW ? entries.expiresInMillis() : entries.expiresInMillisAt(startMicros);
             if (content == Content.SIZE) {
                 boolean isString = step == RangeEntries.Step.STRING;
                 json.sized(

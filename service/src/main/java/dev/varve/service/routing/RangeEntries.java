@@ -283,6 +283,21 @@ public final class RangeEntries implements AutoCloseable {
                 : ValueRead.millisUntil(deadlineMicros, shards.snapshots().timeMicros(key()));
     }
 
+    /** The time on this node, for {@link #expiresInMillisAt}. */
+    public long timeMicros() {
+        return reading.replica.timeMicros();
+    }
+
+    /** Like {@link #expiresInMillis}, as it was at an earlier {@link #timeMicros}. */
+    public long expiresInMillisAt(long earlierMicros) {
+        long deadlineMicros = open().entry().deadlineMicros();
+        if (deadlineMicros == 0) {
+            return -1;
+        }
+        long shardAheadMicros = shards == null ? 0 : shards.snapshots().timeMicros(key()) - timeMicros();
+        return ValueRead.millisUntil(deadlineMicros, earlierMicros + shardAheadMicros);
+    }
+
     /** The revision of the state that is read. */
     public long revision() {
         open();

@@ -96,8 +96,10 @@ final class CsvHeader {
                 : (narrow > 0 && !rows.getFirst().getFirst().isBlank())
                         || (gaps.size() == 1 && gaps.getFirst() <= Math.min(TITLE_ROWS_MAX, rows.size() - 2));
         if (mayBeTitle) {
-            throw new TransferException("The first line of " + name + " looks like a title: " + show(rows.getFirst())
-                    + ". Remove the title and any empty line below it, or name the columns of the header, such as"
+            throw new TransferException(name + " may begin with a title, since "
+                    + (narrow > 0 ? "its first line has one cell: " : "an empty line follows its beginning: ")
+                    + show(rows.getFirst())
+                    + ". Remove the title and any empty line, or name the columns of the header, such as"
                     + " --columns id,name." + (hasHeader == null ? " " + question() : ""));
         }
     }

@@ -117,8 +117,9 @@ record CsvLayout(
         }
         throw new TransferException(
                 sample.width() < 2
-                        ? name + " has one column, but import needs a key and a value. If another character"
-                                + " than a comma, a semicolon or a tab separates them, add --delimiter."
+                        ? name + " has one column, but import needs a key and a value. If another character than "
+                                + (sample.delimiter() == '\t' ? "a tab" : "'" + sample.delimiter() + "'")
+                                + " separates them, add --delimiter."
                         : name + " has " + sample.width() + " columns: "
                                 + show(sample.rows().getFirst())
                                 + ". Say which are key and value, such as --columns 1,2, or by their names.");

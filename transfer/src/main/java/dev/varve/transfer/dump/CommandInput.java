@@ -18,7 +18,7 @@ public final class CommandInput {
         private static final long serialVersionUID = 1L;
 
         MalformedException() {
-            super("this is not a command of Redis");
+            super("this is not a command of Redis, with CR LF after each line and no other blanks or marks");
         }
     }
 

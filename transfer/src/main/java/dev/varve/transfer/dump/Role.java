@@ -29,8 +29,8 @@ enum Role {
     COMPANION,
     OTHER;
 
-    /** A command, or the timestamp that may precede it. */
-    private static final Pattern COMMANDS = Pattern.compile("\\*[0-9]+\r\n\\$|#TS:[0-9]");
+    /** A command, or the timestamp that may precede it. Also after an editor has changed it, so that this is named. */
+    private static final Pattern COMMANDS = Pattern.compile("(\357\273\277)?(\\*[0-9]+ *[\r\n]+\\$|#TS:[0-9])");
 
     private static final Pattern BASE_NAME = Pattern.compile(".*\\.[0-9]+\\.base\\.(rdb|aof)");
     private static final Pattern INCREMENT_NAME = Pattern.compile(".*\\.[0-9]+\\.incr\\.aof");

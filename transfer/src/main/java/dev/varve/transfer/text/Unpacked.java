@@ -10,8 +10,8 @@ import java.io.InputStream;
 import java.util.Locale;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
-import java.util.zip.GZIPInputStream;
 import org.apache.commons.compress.compressors.bzip2.BZip2CompressorInputStream;
+import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
 import org.apache.commons.compress.compressors.lz4.FramedLZ4CompressorInputStream;
 
 /** Decompresses what gzip, zstd, lz4 or bzip2 has written. The first bytes decide, and not the name. */
@@ -45,7 +45,7 @@ public final class Unpacked {
      * @throws TransferException if it is compressed in a known form that this class cannot read
      */
     public static InputStream open(String name, InputStream in) throws IOException {
-        BufferedInputStream buffered = new Peeking(in);
+        BufferedInputStream buffered = new BufferedInputStream(in, BUFFER_BYTES);
         buffered.mark(MAGIC_BYTES);
         byte[] head = buffered.readNBytes(MAGIC_BYTES);
         buffered.reset();
@@ -54,7 +54,7 @@ public final class Unpacked {
             magic = magic << 8 | (i < head.length ? head[i] & 0xFF : 0);
         }
         if (magic >>> 16 == 0x1F8B) {
-            return new GZIPInputStream(buffered, BUFFER_BYTES);
+            return new GzipMembers(buffered);
         } else if (magic >= 0x425A6831 && magic <= 0x425A6839) { // "BZh1" to "BZh9"
             return new BZip2CompressorInputStream(buffered, true);
         }
@@ -114,21 +114,48 @@ public final class Unpacked {
         return SUFFIX.matcher(file).replaceFirst("");
     }
 
-    /** Knows whether more follows: a gzip stream asks this to find out whether another one stands behind it. */
-    private static final class Peeking extends BufferedInputStream {
-        Peeking(InputStream in) {
-            super(in, BUFFER_BYTES);
+    /**
+     * The gzip streams of a file, one after the other. The JDK's reader ends silently at a later stream whose header is
+     * damaged or cut off. That of the library refuses the zeros with which tar fills its last block.
+     */
+    private static final class GzipMembers extends InputStream {
+        private final BufferedInputStream in;
+        private InputStream member;
+
+        GzipMembers(BufferedInputStream in) throws IOException {
+            this.in = in;
+            this.member = new GzipCompressorInputStream(in);
         }
 
         @Override
-        public synchronized int available() throws IOException {
-            int count = super.available();
-            if (count == 0) {
-                mark(1);
-                count = read() < 0 ? 0 : 1;
-                reset();
+        public int read() throws IOException {
+            byte[] one = new byte[1];
+            return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            int count = member.read(bytes, offset, length);
+            while (count < 0 && hasMore()) {
+                member = new GzipCompressorInputStream(in);
+                count = member.read(bytes, offset, length);
             }
             return count;
+        }
+
+        private boolean hasMore() throws IOException {
+            int next;
+            do {
+                in.mark(1);
+                next = in.read();
+            } while (next == 0);
+            in.reset();
+            return next >= 0;
+        }
+
+        @Override
+        public void close() throws IOException {
+            member.close();
         }
     }
 }

@@ -63,6 +63,16 @@ class RedisFilesTest {
         return commands;
     }
 
+    @Test
+    void commandsThatAnEditorHasChangedAreRefusedWithThatCause() {
+        for (String text :
+                List.of(INCREMENT.replace("\r", ""), INCREMENT.replace("\r", " \r"), "\357\273\277" + INCREMENT)) {
+            assertThatThrownBy(() -> commands(write("commands.txt", text)))
+                    .isInstanceOf(TransferException.class)
+                    .hasMessageContaining("CR LF");
+        }
+    }
+
     private static byte[] tar(Map<String, String> files) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes, "UTF-8")) {

@@ -101,6 +101,17 @@ class JsonFormsTest {
                 .hasMessageContaining("ends unexpectedly");
     }
 
+    @Test
+    void aLaterGzipStreamThatIsDamagedIsNotTakenForTheEnd() throws IOException {
+        byte[] first = gzip(LINES);
+        assertThat(read(Arrays.copyOf(first, 10_240))).isEqualTo("a=1 b=ü ");
+        byte[] both = Arrays.copyOf(first, 2 * first.length);
+        System.arraycopy(first, 0, both, first.length, first.length);
+        assertThatThrownBy(() -> read(Arrays.copyOf(both, first.length + 5))).isInstanceOf(TransferException.class);
+        both[first.length + 1] ^= 1;
+        assertThatThrownBy(() -> read(both)).isInstanceOf(TransferException.class);
+    }
+
     @ParameterizedTest
     @ValueSource(
             strings = {
