@@ -5,7 +5,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The shards and the repository of version 0.6.0. They are like those of {@link ReleasedShards050Test}, with long keys. */
+/** The shards and the repository of version 0.6.0: like those of {@link ReleasedShards050Test}, with long keys. */
 @Tag("proof")
 class ReleasedShards060Test extends ReleasedShardsFixture {
 
