@@ -370,7 +370,8 @@ class VarveClientTest {
 
     @Test
     void aReadWhoseAnswerIsLostIsSentToTheNextServer() throws IOException {
-        try (ScriptedServer broken = new ScriptedServer("", "");
+        // The JDK repeats such a read by itself, and newer versions do so more often.
+        try (ScriptedServer broken = new ScriptedServer("", "", "", "", "", "");
                 ScriptedServer well = new ScriptedServer(answer("200 OK", "", "v"));
                 VarveClient client = client(broken.url() + "," + well.url())) {
             assertThat(client.get(KEY)).isEqualTo(new byte[] {'v'});

@@ -19,6 +19,7 @@ import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.io.DiskFileSystem;
+import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.testkit.QuietStore;
 import java.io.IOException;
@@ -88,7 +89,7 @@ class VerifyTest {
 
     /** A store whose manifest says where the log ends, which proves that its tail had been durable. */
     private void makeStore(int count) throws IOException {
-        try (Store store = Store.open(data, SMALL)) {
+        try (Store store = Store.open(data, SMALL, Environment.system())) {
             fillSegment(store);
             fill(store, count - 50);
             store.compact();
@@ -118,7 +119,7 @@ class VerifyTest {
 
     /** A store whose values have in part been moved to value segments, compressed or not, some with a deadline. */
     private void makeCollectedStore() {
-        try (Store store = Store.open(data, SMALL)) {
+        try (Store store = Store.open(data, SMALL, Environment.system())) {
             for (int i = 0; i < 4000; i++) {
                 byte[] value = new byte[1000];
                 random.nextBytes(value);
@@ -146,7 +147,7 @@ class VerifyTest {
         assertThat(shell.run("inspect", data.toString())).isEqualTo(ExitCode.OK);
         assertThat(shell.out()).contains("has a flipped bit");
         assertThat(isClosedInOrder()).isTrue();
-        try (Store store = Store.open(data, SMALL)) {
+        try (Store store = Store.open(data, SMALL, Environment.system())) {
             assertThat(store.get("stays7".getBytes(UTF_8))).hasSize(1000);
         }
         assertThat(shell.run("verify", data.toString())).as(shell.out()).isEqualTo(ExitCode.OK);
@@ -173,7 +174,7 @@ class VerifyTest {
 
     @Test
     void originsAreVerifiedAndShown() throws IOException {
-        try (Store store = Store.open(data, SMALL)) {
+        try (Store store = Store.open(data, SMALL, Environment.system())) {
             for (int i = 0; i < 2000; i++) {
                 byte[] value = new byte[1000];
                 random.nextBytes(value);
@@ -195,7 +196,7 @@ class VerifyTest {
 
     @Test
     void headsRowsAndMessagesAreVerifiedAndShown() throws IOException {
-        try (Store store = Store.open(data, SMALL)) {
+        try (Store store = Store.open(data, SMALL, Environment.system())) {
             for (int i = 0; i <= 2000; i++) {
                 byte[] value = new byte[1000];
                 random.nextBytes(value);
@@ -262,7 +263,7 @@ class VerifyTest {
     @Test
     void aStoreIsWholeAsAKilledProcessLeavesIt() throws IOException {
         Path copy = Files.createDirectory(temporary.resolve("copy"));
-        try (Store store = Store.open(data, SMALL)) {
+        try (Store store = Store.open(data, SMALL, Environment.system())) {
             fill(store, 700);
             store.compact();
             QuietStore.await(store);
@@ -359,7 +360,7 @@ class VerifyTest {
         Path copy = Files.createDirectory(temporary.resolve("copy"));
         // No table points into the log: it is all there is.
         StoreOptions unflushed = SMALL.withMemtableBytes(8 << 20).withCheckpoint(8 << 20, 100_000);
-        try (Store store = Store.open(data, unflushed)) {
+        try (Store store = Store.open(data, unflushed, Environment.system())) {
             fill(store, 2000);
             QuietStore.await(store);
             try (Stream<Path> files = Files.list(data)) {

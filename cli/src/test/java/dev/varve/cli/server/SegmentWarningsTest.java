@@ -8,6 +8,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,7 @@ class SegmentWarningsTest {
 
     @BeforeEach
     void fillSomeSegments() throws IOException {
-        try (Store store = Store.open(directory, OPTIONS)) {
+        try (Store store = Store.open(directory, OPTIONS, Environment.system())) {
             for (byte key = 0; key < 30; key++) {
                 var _ = store.put(new byte[] {key}, new byte[100_000]);
             }
@@ -66,7 +67,7 @@ class SegmentWarningsTest {
         events.start();
         logger.addAppender(events);
         try {
-            Store.open(directory, OPTIONS).close();
+            Store.open(directory, OPTIONS, Environment.system()).close();
         } finally {
             logger.detachAppender(events);
         }
