@@ -18,7 +18,7 @@ shards:
   # How many nodes hold each shard: 3 or 5. Later changes have no effect.
   replicas: 3
 
-# Lets nodes with empty volumes found a cluster. Set it to false once the cluster runs.
+# Lets pod 0 create the cluster, once all pods have answered that their volumes are empty.
 bootstrap: true
 
 # The Secret with the keys `cluster-secret` and `first-admin`. Default: the name of the client service.

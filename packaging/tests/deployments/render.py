@@ -76,6 +76,7 @@ def test(bench: Bench) -> None:
     assert any(argument.startswith("--allowed-hosts=kv.example,varve,") and ",$(POD).varve-nodes," in argument
                for argument in pod(rendered["other values"])["containers"][0]["args"])
     assert "PersistentVolumeClaim/varve-backup" not in rendered["other values"]
+    check_founder(bench)
     check_stop(rendered)
     check_ids(rendered)
     check_old_values(bench)
@@ -144,9 +145,26 @@ def check_bucket(bench: Bench, objects: dict[str, Json]) -> None:
         assert not unknown, f"varve {command} lacks {unknown}"
 
 
+def check_founder(bench: Bench) -> None:
+    """Runs the script of some pods with a `varve` that prints its arguments. Only pod 0 founds, and awaits all pods."""
+    def bootstrap(values: Json, name: str) -> list[str]:
+        node = pod(bench.template(values))["containers"][0]
+        words = node["args"]
+        if "command" in node:
+            words = bench.run("bash", "-c", node["command"][2].replace("exec varve", "printf '%s\\n'"), "varve", *words,
+                              POD=name).split()
+        return [word for word in words if word.startswith("--bootstrap")]
+
+    for replicas in (1, 3, 5):
+        assert bootstrap({"replicas": replicas}, "varve-0") == [f"--bootstrap={replicas}"]
+    assert not bootstrap({}, "varve-1") and not bootstrap({}, "varve-10")
+    assert not bootstrap({"bootstrap": False}, "varve-0")
+    assert bootstrap({"bootstrap": False, "restore": {"from": "s3://bucket/varve"}}, "varve-0") == ["--bootstrap=3"]
+
+
 def check_shards(rendered: dict[str, dict[str, Json]]) -> None:
-    """Only shards need a script around the server. Each of the six pods restores its part."""
-    assert "command" not in pod(rendered["defaults"])["containers"][0]
+    """Only a chart with shards enables them. Each of the six pods restores its part."""
+    assert "shards" not in pod(rendered["defaults"])["containers"][0]["command"][2]
     (restore,) = pod(rendered["restore of shards"])["initContainers"]
     assert "command" not in restore and "--nodes=" + ",".join(f"varve-{n}" for n in range(6)) in restore["args"]
 

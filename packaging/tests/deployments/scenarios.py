@@ -46,6 +46,26 @@ def empty_one_volume(cluster: Cluster, name: str) -> None:
         cluster.check_data()
 
 
+def wait_for_the_last_volume(cluster: Cluster) -> None:
+    with step("  two nodes with emptied volumes wait for the third, and found no second cluster"):
+        *emptied, last = cluster.nodes
+        for node in cluster.nodes:
+            cluster.running[node].kill()
+        for node in emptied:
+            cluster.empty(node)
+            cluster.start(node)
+        first = emptied[0]
+
+        def waiting() -> bool:
+            assert not cluster.is_ready(first), f"{first} has founded an empty cluster"
+            return re.search("waits for an answer from .* are waiting too", cluster.running[first].output()) is not None
+
+        cluster.bench.until("the empty nodes wait", waiting)
+        cluster.start(last)
+        cluster.bench.until(f"{first} has found the cluster",
+                            lambda: f"'{first}' joins the cluster" in cluster.running[first].output())
+
+
 def await_waiting(cluster: Cluster) -> None:
     """Waits until all nodes but the first have found each other, and have decided to wait."""
     def waiting() -> bool:
@@ -97,7 +117,8 @@ def pods(bench: Bench) -> None:
         release = Release(bench, secrets, {})
         start_all(release)
         require_secret(release)
-        release.lose_all_volumes()
+    wait_for_the_last_volume(release)
+    release.lose_all_volumes()
 
     with step("  the same with TLS, Redis clients, allowed hosts and a backup"):
         secrets["varve-tls"] = certificates(bench, 3)
@@ -120,7 +141,6 @@ def pods(bench: Bench) -> None:
             assert host in map(release.host, release.nodes) and port == "6379", (host, port)
         start_backup(release)
 
-    release.upgrade({"bootstrap": False})
     restart_under_load(release, name)
     empty_one_volume(release, name)
     restore_pods(release)
@@ -131,7 +151,7 @@ def restore_pods(release: Release) -> None:
     with step("  all volumes are emptied; the others wait for a slow restore, and the data are back"):
         release.await_backup()
         release.lose_all_volumes()
-        release.upgrade({"bootstrap": True, "restore": {"from": REPOSITORY}})
+        release.upgrade({"restore": {"from": REPOSITORY}})
         assert release.backup_pods() == 0
         release.schedule("varve-0")
         for node in release.nodes[1:]:
@@ -153,7 +173,7 @@ def restore_pods(release: Release) -> None:
         assert "holds the data of a single node" in release.running.pop("varve-0").wait(exit_code=1)
 
     with step("  after the restore, the backup accepts the new incarnation"):
-        release.upgrade({"bootstrap": False, "restore": {"from": ""}, "backup": {"accept": accept}})
+        release.upgrade({"restore": {"from": ""}, "backup": {"accept": accept}})
         assert release.backup_pods() == 1
         release.empty("varve-0")
         release.start("varve-0")
@@ -171,7 +191,7 @@ def restore_one_pod(bench: Bench, old: Release) -> None:
             "from": REPOSITORY, "claimName": BACKUP, "encryptionSecretName": "varve-encryption", "dropUsers": True}})
         release.acknowledged = old.acknowledged
         name = start_all(release)
-        release.upgrade({"replicas": 3, "bootstrap": False, "restore": {"from": ""}})
+        release.upgrade({"replicas": 3, "restore": {"from": ""}})
         for node in release.nodes[1:]:
             release.start(node)
         assert release.await_complete() == name

@@ -61,7 +61,6 @@ def test(bench: Bench) -> None:
             change(release, f"/v1/shards/split?key={key}")
             await_shards(release, f"the split at {key} is done", lambda status: len(status["shards"]) == count)
 
-    release.upgrade({"bootstrap": False})
     restart_under_load(release, name)
     change(release, "/v1/shards/balancer?paused=false")
     with release.load():
@@ -101,7 +100,7 @@ def restore(release: Release) -> None:
         start_backup(release)
         release.await_backup()
         release.lose_all_volumes()
-        release.upgrade({"replicas": 4, "bootstrap": True, "restore": {"from": REPOSITORY, "id": "first"}})
+        release.upgrade({"replicas": 4, "restore": {"from": REPOSITORY, "id": "first"}})
         release.unschedule("varve-4")
         incarnations = set()
         for node in reversed(release.nodes):
@@ -115,6 +114,6 @@ def restore(release: Release) -> None:
         assert [shard["start"]["key"] for shard in status["shards"][1:]] == list(BOUNDARIES)
 
     with step("  the backup accepts the new incarnation"):
-        release.upgrade({"bootstrap": False, "restore": {"from": "", "id": ""}, "backup": {"accept": accept}})
+        release.upgrade({"restore": {"from": "", "id": ""}, "backup": {"accept": accept}})
         release.start(BACKUP)
         release.await_backup()

@@ -117,7 +117,7 @@ def follow_manual(bench: Bench) -> None:
             if installed:
                 script.append("helm upgrade varve packaging/helm/varve -f values.yaml")
     notes = bench.run("bash", "-exc", "\n".join(script))
-    for advice in ("SET bootstrap=false", "END THE RESTORE", "varve user add backup", "no pod is ready",
+    for advice in ("END THE RESTORE", "varve user add backup", "no pod is ready",
                    "varve cluster remove", "varve cluster drain"):
         assert advice in notes, f"NOTES.txt lacks: {advice}"
 

@@ -3,10 +3,10 @@
 {{ if (.Values.shards | default dict).enabled }}true{{ end }}
 {{- end }}
 
-{{/* The script that starts a node during a restore, or with shards. Its arguments are those of `varve`. */}}
+{{/* The script that starts a node. Its arguments are those of `varve`. */}}
 {{- define "varve.start" -}}
-{{- if .Values.restore.from -}}
-# Only pod 0 may found the cluster. Otherwise the others would found an empty one while it restores.
+{{- if or .Values.bootstrap .Values.restore.from -}}
+# Only pod 0 may found the cluster, once all pods have answered. Pods that are added later only join.
 [[ $POD != *-0 ]] || set -- "$@" --bootstrap={{ int .Values.replicas }}
 {{ end -}}
 {{- if include "varve.sharded" . -}}

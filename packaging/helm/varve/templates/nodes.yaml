@@ -73,7 +73,7 @@ spec:
         - name: varve
           {{- include "varve.container" . | nindent 10 }}
           {{- include "varve.nodeResources" . | nindent 10 }}
-          {{- if or $restore $sharded }}
+          {{- if or .Values.bootstrap $restore $sharded }}
           command:
             - bash
             - -c
@@ -90,9 +90,6 @@ spec:
             # An IPv6 address needs the brackets, and an IPv4 address may have them.
             - --raft=[$(POD_IP)]:7080
             - --peers={{ include "varve.nodesHost" . }}:7080
-            {{- if and .Values.bootstrap (not $restore) }}
-            - --bootstrap={{ int .Values.replicas }}
-            {{- end }}
             - --memory={{ .Values.memory }}
             - --cluster-secret-file=/secrets/cluster-secret
             - --first-admin-file=/secrets/first-admin

@@ -37,7 +37,7 @@ final class RestoreReport {
                 json
                         ? "{\"restored\":false}"
                         : "The moment has no shards, so only node " + first + " restores it. Start that node with"
-                                + " --bootstrap, and this one empty and without.");
+                                + " --bootstrap, and this one with an empty directory.");
     }
 
     void restored(RestoreResult result, RestoreOptions options, Path directory, Instant now) throws IOException {

@@ -162,9 +162,9 @@ public final class ServeCommand implements Callable<Integer> {
             fallbackValue = "true",
             converter = Bootstrap.Converter.class,
             description = "Create a cluster, or turn a single server into one. With an empty directory, the node waits"
-                    + " until most other --peers have answered that they belong to no cluster. If several nodes"
+                    + " until all other --peers have answered that they belong to no cluster. If several nodes"
                     + " have this option, one creates it and the others join. With a DNS name in --peers, N is the number"
-                    + " of nodes of the new cluster; most of them must have answered.")
+                    + " of nodes of the new cluster; the node waits for that many, and for every address of the name.")
     private Bootstrap bootstrap = Bootstrap.NO;
 
     @Mixin

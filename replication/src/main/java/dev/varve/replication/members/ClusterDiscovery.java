@@ -40,20 +40,19 @@ import org.slf4j.LoggerFactory;
  * <p>If one of its peers belongs to a cluster, the node joins that cluster, even if it was told to found one: a founder
  * that has lost its disk must not found another.
  *
- * <p>The node founds a cluster only if most of the other nodes say that they belong to none. A node that does not
- * answer counts as belonging to a cluster, because it may be the only member of one that was just founded. Therefore
- * searching nodes listen, and answer that they belong to none.
+ * <p>The node founds a cluster only if every other node says that it belongs to none. A node that does not answer may
+ * be the only one with the data. Therefore searching nodes listen, and answer that they belong to none.
  *
- * <p>If nodes find each other by a DNS name, the record may be incomplete. Then the node founds a cluster of a given
- * size only if most of that number of nodes, itself included, say that they belong to none.
+ * <p>If nodes find each other by a DNS name, the record may be incomplete, and the given size of the cluster may be out
+ * of date. So every address of the name must answer, and at least the given number of nodes, this one included.
  *
- * <p>All these nodes must also let the node found the cluster. Each lets only one node do so at a time. So if several
- * nodes are told to found the cluster, only one does.
+ * <p>All these nodes must also let the node found the cluster. A node does so only after all of its own peers have
+ * answered, and for only one founder at a time. So if several nodes are told to found the cluster, only one does.
  *
- * <p>The store of a single node may start a cluster with its data. It never joins one. With a list of peers it founds
- * the cluster at once, unless a peer belongs to one. With a DNS name it waits for the same majority as an empty
- * directory: an orchestrator may have restored the store from a backup while the cluster is only out of reach. While it
- * waits, it lets no other node found the cluster.
+ * <p>The store of a single node may start a cluster with its data. It never joins one. With a list of peers, or a size
+ * of one, it founds the cluster at once, unless a peer belongs to one. Otherwise it waits like an empty directory: an
+ * orchestrator may have restored the store from a backup while the cluster is only out of reach. While it waits, it
+ * lets no other node found the cluster.
  *
  * <p>A {@linkplain #foundsRestored restored node} of a cluster with shards accepts only the cluster of its restore.
  *
@@ -92,6 +91,9 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
      */
     @GuardedBy("this")
     private @Nullable String founder;
+
+    /** Whether all expected nodes have said in the last round that they belong to no cluster. */
+    private volatile boolean allAnswered;
 
     /**
      * @param stopped returns true if the decision is no longer needed
@@ -138,7 +140,6 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                     + options.node() + "': start it with --node-id " + mark.node() + ", or give another --data");
         }
         restored = mark;
-        letFound(mark.first(), true);
         listen();
         return search().votesForItself();
     }
@@ -159,7 +160,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
 
     /** Searches like {@link #decide}, but does not answer other nodes. For a node whose directory is not empty. */
     public Founding search() throws IOException {
-        Found found = awaitClusterOrMajority();
+        Found found = awaitClusterOrConsent();
         if (found == null) {
             return new Founding(options.node(), 0, true);
         }
@@ -168,7 +169,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     }
 
     /** Asks the peers repeatedly. Returns the first that belongs to a cluster, or null once this node may found one. */
-    private @Nullable Found awaitClusterOrMajority() throws IOException {
+    private @Nullable Found awaitClusterOrConsent() throws IOException {
         GrowingPause pause = new GrowingPause(ticker, SAY_NANOS, SAY_NANOS_MAX);
         ClusterEnquiry enquiry = ClusterEnquiry.repeated(options.node(), security);
         while (true) {
@@ -178,6 +179,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
             if (found != null) {
                 return found;
             }
+            allAnswered = restored == null && silent(answers).isEmpty();
             if (mayFound(answers)) {
                 return null;
             }
@@ -193,12 +195,12 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     private boolean mayFound(Answers answers) {
         RestoreMark mark = restored;
         if (mark == null) {
-            return options.bootstrap() && areFree(answers) && areLettingFound(answers);
+            return options.bootstrap() && allAnswered && areLettingFound(answers);
         }
         return mark.first().equals(options.node())
                 && answers.free()
                         .containsAll(mark.nodes().subList(1, mark.nodes().size()))
-                && areFree(answers);
+                && areMostFree(answers);
     }
 
     private void checkNotStopped() throws InterruptedIOException {
@@ -207,13 +209,28 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
         }
     }
 
-    private boolean areFree(Answers answers) {
+    /** Returns whether the nodes that belong to no cluster leave no majority for an older one. */
+    private boolean areMostFree(Answers answers) {
         ClusterOptions.DnsName dns = options.dns();
-        return dns == null ? answers.areFree() : answers.free().size() + 1 > dns.clusterSize() / 2;
+        return dns == null ? answers.areMostFree() : answers.free().size() + 1 > dns.clusterSize() / 2;
+    }
+
+    /** Names the expected nodes that have not said that they belong to no cluster. */
+    private List<String> silent(Answers answers) {
+        List<String> silent = new ArrayList<>(others());
+        silent.removeAll(answers.free());
+        silent.addAll(addresses.troubles().keySet());
+        ClusterOptions.DnsName dns = options.dns();
+        int unknown = dns == null ? 0 : dns.clusterSize() - 1 - answers.free().size() - silent.size();
+        if (dns != null && unknown > 0) {
+            silent.add(unknown + " more of the " + dns.clusterSize() + " nodes of "
+                    + dns.address().getHostString());
+        }
+        return silent;
     }
 
     private String waitingFor(Answers answers) {
-        StringBuilder words = new StringBuilder("the node waits for ").append(awaited());
+        StringBuilder words = new StringBuilder("the node waits for ").append(awaited(answers));
         if (!answers.free().isEmpty()) {
             words.append("; these nodes are waiting too: ").append(String.join(", ", answers.free()));
         }
@@ -227,12 +244,14 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
         return words.toString();
     }
 
-    private String awaited() {
+    private String awaited(Answers answers) {
         RestoreMark mark = restored;
+        if (mark == null && !options.bootstrap()) {
+            return "a node of --peers that belongs to a cluster, or founds one (--bootstrap)";
+        }
         if (mark == null) {
-            return options.bootstrap()
-                    ? "more of the --peers to start, before it founds the cluster"
-                    : "a node of --peers that belongs to a cluster, or founds one (--bootstrap)";
+            return (allAnswered ? "all --peers to agree" : "an answer from " + String.join(", ", silent(answers)))
+                    + ", before it founds the cluster: any node of --peers may have the data";
         }
         return mark.first().equals(options.node())
                 ? "all restored nodes (" + String.join(", ", mark.nodes())
@@ -248,13 +267,16 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                     + " join one");
         }
         Found found;
-        if (options.dns() == null) {
+        ClusterOptions.DnsName dns = options.dns();
+        if (dns == null || dns.clusterSize() == 1) {
             found = ask(ClusterEnquiry.once(options.node(), security)).found();
         } else {
             growing = true;
-            letFound(options.node(), true);
+            synchronized (this) {
+                founder = options.node();
+            }
             listen();
-            found = awaitClusterOrMajority();
+            found = awaitClusterOrConsent();
         }
         if (found != null) {
             throw new IOException(
@@ -306,7 +328,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     private record Answers(@Nullable Found found, Set<String> free, Map<String, String> troubles) {
 
         /** Returns whether most of the other nodes belong to no cluster, or there are no other nodes. */
-        boolean areFree() {
+        boolean areMostFree() {
             return free.size() > troubles.size() || (free.isEmpty() && troubles.isEmpty());
         }
     }
@@ -342,6 +364,9 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     }
 
     private @Nullable String whyNot(String let) {
+        if (let.isEmpty()) {
+            return "it lets no node found the cluster, since it waits for its own --peers or has restored data";
+        }
         return let.equals(options.node()) ? null : "it lets '" + let + "' found the cluster";
     }
 
@@ -361,12 +386,13 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
     }
 
     /**
-     * Lets a node found the cluster, unless another node is let, or notes that the node does not found it.
+     * Lets a node found the cluster, or notes that the node does not found it. No node is let while another one is, or
+     * while an expected node is silent.
      *
      * @return the node that may found the cluster; empty if there is none
      */
     private synchronized String letFound(String node, boolean founds) {
-        if (founder == null && founds) {
+        if (founder == null && founds && allAnswered) {
             founder = node;
         } else if (node.equals(founder) && !founds) {
             founder = null;

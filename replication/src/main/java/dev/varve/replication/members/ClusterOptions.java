@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param listen the address on which the node listens for other nodes
  * @param peers all nodes of the cluster by name, with the unresolved addresses at which they listen; this node may be
  *     among them
- * @param bootstrap true to found the cluster if the directory is empty and most of the peers belong to none
+ * @param bootstrap true to found the cluster if the directory is empty and all peers say that they belong to none
  * @param dns a name that resolves to all nodes, in place of the peers; or null
  * @param credentials how nodes prove their identity
  * @param electionMillis see {@link ReplicaOptions}

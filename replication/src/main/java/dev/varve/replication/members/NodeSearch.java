@@ -7,6 +7,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -71,16 +72,22 @@ public final class NodeSearch {
     synchronized Map<String, InetSocketAddress> refresh() {
         Map<String, String> now = new TreeMap<>();
         try {
+            Map<InetAddress, String> silent = new HashMap<>();
             for (InetAddress each : lookup.addresses(name.getHostString())) {
                 InetSocketAddress address = new InetSocketAddress(each, name.getPort());
                 if (!nodes.containsKey(address)) {
                     try {
                         nodes.put(address, enquiry.nodeAt(address));
                     } catch (IOException e) {
-                        now.put(each.getHostAddress(), String.valueOf(e.getMessage()));
+                        silent.put(each, String.valueOf(e.getMessage()));
                     }
                 }
             }
+            silent.forEach((address, why) -> {
+                if (isOfUsedFamily(address)) {
+                    now.put(address.getHostAddress(), why);
+                }
+            });
         } catch (UnknownHostException e) {
             now.put(name.getHostString(), "the name cannot be resolved");
         }
@@ -88,6 +95,12 @@ public final class NodeSearch {
         Map<String, InetSocketAddress> found = new TreeMap<>();
         nodes.forEach((address, node) -> found.putIfAbsent(node, address));
         return found;
+    }
+
+    /** A name may list each machine with IPv4 and with IPv6, while the nodes listen on only one of the two. */
+    private boolean isOfUsedFamily(InetAddress address) {
+        return nodes.isEmpty()
+                || nodes.keySet().stream().anyMatch(each -> each.getAddress().getClass() == address.getClass());
     }
 
     /** Called when a connection to an address has failed. */

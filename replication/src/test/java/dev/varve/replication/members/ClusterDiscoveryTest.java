@@ -9,6 +9,7 @@ import dev.varve.replication.transport.TransportIdentity;
 import dev.varve.replication.transport.TransportOptions;
 import dev.varve.replication.transport.TransportSecurity;
 import dev.varve.storage.files.Founding;
+import dev.varve.storage.files.RestoreMark;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
@@ -50,6 +51,15 @@ class ClusterDiscoveryTest {
     }
 
     private ClusterDiscovery search(String node, boolean founds, BooleanSupplier stopped, PeerAddressBook addresses) {
+        return search(node, founds, stopped, addresses, words -> {});
+    }
+
+    private ClusterDiscovery search(
+            String node,
+            boolean founds,
+            BooleanSupplier stopped,
+            PeerAddressBook addresses,
+            Consumer<String> onWaiting) {
         ClusterOptions options = new ClusterOptions(
                 node,
                 Objects.requireNonNull(peers.get(node)),
@@ -63,7 +73,7 @@ class ClusterDiscoveryTest {
                 false,
                 false);
         return new ClusterDiscovery(
-                options, addresses, TransportSecurity.none(), Ticker.system(), stopped, words -> {});
+                options, addresses, TransportSecurity.none(), Ticker.system(), stopped, onWaiting);
     }
 
     private void listen(String... nodes) throws IOException {
@@ -82,8 +92,8 @@ class ClusterDiscoveryTest {
         return inBackground(search::decide);
     }
 
-    private static CompletableFuture<Founding> inBackground(Callable<Founding> decision) {
-        CompletableFuture<Founding> decided = new CompletableFuture<>();
+    private static <T> CompletableFuture<T> inBackground(Callable<T> decision) {
+        CompletableFuture<T> decided = new CompletableFuture<>();
         Thread.startVirtualThread(() -> {
             try {
                 decided.complete(decision.call());
@@ -135,20 +145,62 @@ class ClusterDiscoveryTest {
         }
     }
 
+    /** The last node may be the only one with the data. */
     @Test
-    void aFounderFoundsWhenMostOfTheOthersBelongToNoCluster() throws Exception {
+    void aFounderWaitsForItsLastPeerAndNamesIt() throws Exception {
         listen("a", "b", "c", "d");
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
         AtomicBoolean stopped = new AtomicBoolean();
-        try (ClusterDiscovery founder = search("a", true, () -> false);
+        try (ClusterDiscovery founder = search("a", true, stopped::get, new PeerAddressBook(peers), messages::add);
                 ClusterDiscovery second = search("b", false, stopped::get);
-                ClusterDiscovery third = search("c", false, stopped::get)) {
+                ClusterDiscovery third = search("c", false, stopped::get);
+                ClusterDiscovery last = search("d", false, stopped::get)) {
             List<CompletableFuture<Founding>> joining = List.of(decide(second), decide(third));
-            assertThat(decide(founder).get(60, TimeUnit.SECONDS).votesForItself())
-                    .isTrue();
+            CompletableFuture<Founding> founding = decide(founder);
+            awaitMessage(messages, "waits for an answer from d, before", founding);
+
+            CompletableFuture<Founding> late = decide(last);
+            assertThat(founding.get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
+            assertThat(joining).noneMatch(CompletableFuture::isDone);
+            assertThat(late).isNotDone();
+        } finally {
             stopped.set(true);
-            for (CompletableFuture<Founding> each : joining) {
-                assertThatThrownBy(() -> each.get(60, TimeUnit.SECONDS)).isInstanceOf(ExecutionException.class);
-            }
+        }
+    }
+
+    /** A node that was added to a cluster may know only one member, which has lost its disk. */
+    @Test
+    void aFounderAlsoWaitsForThePeersOfItsPeers() throws Exception {
+        listen("a", "b", "c");
+        PeerAddressBook few = new PeerAddressBook(Map.of("b", Objects.requireNonNull(peers.get("b"))));
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
+        AtomicBoolean stopped = new AtomicBoolean();
+        try (ClusterDiscovery founder = search("a", true, stopped::get, few, messages::add);
+                ClusterDiscovery second = search("b", false, stopped::get);
+                ClusterDiscovery last = search("c", false, stopped::get)) {
+            var _ = decide(second);
+            CompletableFuture<Founding> founding = decide(founder);
+            awaitMessage(messages, "b: it lets no node found the cluster", founding);
+
+            var _ = decide(last);
+            assertThat(founding.get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
+        } finally {
+            stopped.set(true);
+        }
+    }
+
+    /** The first node of a restore has lost its directory since, and the second still has its part of the data. */
+    @Test
+    void aRestoredNodeLetsNoEmptyNodeFoundTheCluster() throws Exception {
+        listen("a", "b");
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
+        AtomicBoolean stopped = new AtomicBoolean();
+        try (ClusterDiscovery empty = search("a", true, stopped::get, new PeerAddressBook(peers), messages::add);
+                ClusterDiscovery restored = search("b", false, stopped::get)) {
+            var _ = inBackground(() -> restored.foundsRestored(new RestoreMark(7, "b", List.of("a", "b"))));
+            awaitMessage(messages, "b: it lets no node found the cluster", decide(empty));
+        } finally {
+            stopped.set(true);
         }
     }
 
@@ -191,28 +243,37 @@ class ClusterDiscoveryTest {
 
     @Test
     void whereOneMayHaveFoundedTheClusterNoOtherDoes() throws Exception {
-        listen("a", "b", "c", "d");
+        listen("a", "b", "c");
+        Map<String, InetSocketAddress> onlyC = Map.of("c", Objects.requireNonNull(peers.get("c")));
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
         AtomicBoolean stopped = new AtomicBoolean();
-        try (ClusterDiscovery voter = search("c", false, stopped::get);
-                ClusterDiscovery other = search("d", false, stopped::get)) {
-            List<CompletableFuture<Founding>> joining = List.of(decide(voter), decide(other));
-            try (ClusterDiscovery first = search("a", true, () -> false)) {
+        try (ClusterDiscovery voter = search("c", false, stopped::get, new PeerAddressBook(Map.of("b", Objects.requireNonNull(peers.get("b")))));
+                ClusterDiscovery second = search("b", true, stopped::get, new PeerAddressBook(onlyC), messages::add)) {
+            var _ = decide(voter);
+            try (var _ = waiting("b"); ClusterDiscovery first = search("a", true, stopped::get, new PeerAddressBook(onlyC))) {
                 assertThat(decide(first).get(60, TimeUnit.SECONDS).votesForItself())
                         .isTrue();
             }
             // It may have founded the cluster, and only be silent.
-            try (ClusterDiscovery second = search("b", true, afterRounds(5))) {
-                assertThatThrownBy(second::decide).isInstanceOf(InterruptedIOException.class);
-            }
-            try (ClusterDiscovery again = search("a", true, () -> false)) {
+            awaitMessage(messages, "it lets 'a' found the cluster", decide(second));
+            try (ClusterDiscovery again = search("a", true, stopped::get, new PeerAddressBook(onlyC))) {
                 assertThat(decide(again).get(60, TimeUnit.SECONDS).votesForItself())
                         .isTrue();
             }
+        } finally {
             stopped.set(true);
-            for (CompletableFuture<Founding> each : joining) {
-                assertThatThrownBy(() -> each.get(60, TimeUnit.SECONDS)).isInstanceOf(ExecutionException.class);
-            }
         }
+    }
+
+    /** Starts a node that only answers that it belongs to no cluster. */
+    private RaftTransport waiting(String node) throws IOException {
+        return RaftTransport.start(
+                new TransportIdentity(TransportIdentity.NO_CLUSTER, node),
+                TransportSecurity.none(),
+                new PeerAddressBook(Map.of()),
+                Objects.requireNonNull(peers.get(node)),
+                TransportOptions.defaults(),
+                Ticker.system());
     }
 
     /** The nodes a, b and c find each other by one name. */
@@ -230,15 +291,14 @@ class ClusterDiscoveryTest {
         }
 
         private List<InetAddress> addresses(String asking) throws UnknownHostException {
+            if (!records.containsKey(asking)) {
+                throw new UnknownHostException(name.getHostString());
+            }
             List<InetAddress> addresses = new ArrayList<>();
             for (String node : records.getOrDefault(asking, List.of())) {
                 addresses.add(InetAddress.getByName(host(node)));
             }
             return addresses;
-        }
-
-        private ClusterDiscovery search(String node, BooleanSupplier stopped) {
-            return search(node, 3, stopped, words -> {});
         }
 
         /** @param size the number of {@code --bootstrap}; 0 for a node without that option */
@@ -284,32 +344,55 @@ class ClusterDiscoveryTest {
         }
     }
 
+    /** The name of a headless service lists the pods one by one. */
     @Test
-    void nodesThatFindOnlyThemselvesByTheirNameFoundNothingUntilTheyFindOthers() throws Exception {
+    void nodesFoundNothingUntilTheirNameResolvesToAllOfThem() throws Exception {
         ByName nodes = new ByName();
-        for (String node : List.of("a", "b", "c")) {
-            nodes.records.put(node, List.of(node));
-        }
+        List<String> all = List.of("a", "b", "c");
+        all.forEach(node -> nodes.records.put(node, List.of("a", "b")));
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
         AtomicBoolean stopped = new AtomicBoolean();
-        try (ClusterDiscovery first = nodes.search("a", stopped::get);
-                ClusterDiscovery second = nodes.search("b", stopped::get);
-                ClusterDiscovery third = nodes.search("c", stopped::get)) {
-            List<CompletableFuture<Founding>> deciding = List.of(decide(first), decide(second), decide(third));
-            TimeUnit.MILLISECONDS.sleep(ROUNDS_MILLIS);
-            assertThat(deciding).noneMatch(CompletableFuture::isDone);
+        try (ClusterDiscovery first = nodes.search("a", 3, stopped::get, messages::add);
+                ClusterDiscovery second = nodes.search("b", 0, stopped::get, words -> {});
+                ClusterDiscovery third = nodes.search("c", 0, stopped::get, words -> {})) {
+            var _ = decide(second);
+            var _ = decide(third);
+            CompletableFuture<Founding> founding = decide(first);
+            awaitMessage(messages, "an answer from 1 more of the 3 nodes of kv, before", founding);
 
-            // Each finds one other, and so two of three: only one may found the cluster all the same.
-            nodes.records.put("a", List.of("a", "b"));
-            nodes.records.put("b", List.of("b", "c"));
-            nodes.records.put("c", List.of("c", "b"));
-            CompletableFuture.anyOf(deciding.toArray(CompletableFuture[]::new)).get(60, TimeUnit.SECONDS);
-            TimeUnit.MILLISECONDS.sleep(ROUNDS_MILLIS);
-            assertThat(deciding.stream().filter(CompletableFuture::isDone)).hasSize(1);
-
+            all.forEach(node -> nodes.records.put(node, all));
+            assertThat(founding.get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
+        } finally {
             stopped.set(true);
-            for (CompletableFuture<Founding> each : deciding) {
-                each.handle((founding, trouble) -> trouble).get(60, TimeUnit.SECONDS);
+        }
+    }
+
+    /** The cluster may have grown since the number of its nodes was given. */
+    @Test
+    void aFounderWaitsForEveryAddressOfTheNameAlsoBeyondItsNumber() throws Exception {
+        ByName nodes = new ByName();
+        BlockingQueue<String> messages = new LinkedBlockingQueue<>();
+        AtomicBoolean stopped = new AtomicBoolean();
+        try (ClusterDiscovery founder = nodes.search("a", 1, stopped::get, messages::add)) {
+            CompletableFuture<Founding> deciding = decide(founder);
+            awaitMessage(messages, "kv: the name cannot be resolved", deciding);
+
+            nodes.records.put("a", List.of("a", "b"));
+            awaitMessage(messages, "an answer from 127.0.0.2, before", deciding);
+            try (var _ = nodes.member("b")) {
+                assertThat(deciding.get(60, TimeUnit.SECONDS).incarnation()).isEqualTo(7);
             }
+        } finally {
+            stopped.set(true);
+        }
+    }
+
+    @Test
+    void aFounderOfOneNodeFoundsOnceTheNameResolvesToIt() throws Exception {
+        ByName nodes = new ByName();
+        nodes.records.put("a", List.of("a"));
+        try (ClusterDiscovery founder = nodes.search("a", 1, () -> false, words -> {})) {
+            assertThat(decide(founder).get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
         }
     }
 
@@ -343,16 +426,18 @@ class ClusterDiscoveryTest {
     }
 
     @Test
-    void aSingleServerGrowsByNameOnlyWhenAMajorityBelongsToNoCluster() throws Exception {
+    void aSingleServerGrowsByNameOnlyWhenAllNodesBelongToNoCluster() throws Exception {
         ByName nodes = ByName.complete();
         BlockingQueue<String> messages = new LinkedBlockingQueue<>();
         AtomicBoolean stopped = new AtomicBoolean();
         try (ClusterDiscovery single = nodes.search("a", 3, stopped::get, messages::add);
-                ClusterDiscovery empty = nodes.search("b", 0, stopped::get, words -> {})) {
+                ClusterDiscovery empty = nodes.search("b", 0, stopped::get, words -> {});
+                ClusterDiscovery last = nodes.search("c", 0, stopped::get, words -> {})) {
             CompletableFuture<Founding> growing = inBackground(single::grow);
-            awaitMessage(messages, "more of the --peers to start", growing);
-
             CompletableFuture<Founding> joining = decide(empty);
+            awaitMessage(messages, "an answer from 127.0.0.3, before", growing);
+
+            var _ = decide(last);
             assertThat(growing.get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
             assertThat(joining).isNotDone();
         } finally {
@@ -368,7 +453,7 @@ class ClusterDiscoveryTest {
         AtomicBoolean stopped = new AtomicBoolean();
         try (ClusterDiscovery restored = nodes.search("a", 3, stopped::get, messages::add)) {
             CompletableFuture<Founding> growing = inBackground(restored::grow);
-            awaitMessage(messages, "more of the --peers to start", growing);
+            awaitMessage(messages, "an answer from 127.0.0.2, 127.0.0.3", growing);
 
             try (var _ = nodes.member("b")) {
                 assertThatThrownBy(() -> growing.get(60, TimeUnit.SECONDS))
@@ -382,12 +467,13 @@ class ClusterDiscoveryTest {
     /** The single server answers that it belongs to no cluster, which must not help to found an empty one. */
     @Test
     void aWaitingSingleServerLetsNoEmptyNodeFoundTheCluster() throws Exception {
-        ByName nodes = ByName.complete();
+        ByName nodes = new ByName();
         nodes.records.put("a", List.of("a"));
+        nodes.records.put("b", List.of("a", "b"));
         BlockingQueue<String> messages = new LinkedBlockingQueue<>();
         AtomicBoolean stopped = new AtomicBoolean();
-        try (ClusterDiscovery single = nodes.search("a", 3, stopped::get, words -> {});
-                ClusterDiscovery empty = nodes.search("b", 3, stopped::get, messages::add)) {
+        try (ClusterDiscovery single = nodes.search("a", 2, stopped::get, words -> {});
+                ClusterDiscovery empty = nodes.search("b", 2, stopped::get, messages::add)) {
             CompletableFuture<Founding> growing = inBackground(single::grow);
             CompletableFuture<Founding> deciding = decide(empty);
             awaitMessage(messages, "it lets 'a' found the cluster", deciding);

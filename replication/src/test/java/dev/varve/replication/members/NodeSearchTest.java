@@ -67,6 +67,14 @@ class NodeSearchTest {
     }
 
     @Test
+    void addressesOfAFamilyOnWhichNoNodeListensAreNotAwaited() {
+        record.addAll(List.of("10.0.0.1", "fd00::1", "10.0.0.2", "fd00::2"));
+        running.put("10.0.0.1", "a");
+        book.refresh();
+        assertThat(book.troubles()).containsOnlyKeys("10.0.0.2");
+    }
+
+    @Test
     void aNodeIsFollowedToItsNewAddress() {
         record.addAll(List.of("10.0.0.1", "10.0.0.2"));
         running.putAll(Map.of("10.0.0.1", "a", "10.0.0.2", "b"));

@@ -80,6 +80,15 @@ final class Cluster implements AutoCloseable {
         }
     }
 
+    /** Starts the first nodes of a new cluster. They are not told of the others, for which they would wait. */
+    synchronized void found(Collection<String> nodes) {
+        for (String name : nodes) {
+            var peers = network.peers(name);
+            peers.keySet().retainAll(nodes);
+            node(name).start(peers, network.front(name), invariants);
+        }
+    }
+
     void kill(Collection<String> nodes) {
         nodes.forEach(name -> network.setUnplugged(name, true));
         nodes.forEach(name -> node(name).cutPower(random));

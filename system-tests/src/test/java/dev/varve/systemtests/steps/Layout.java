@@ -39,13 +39,11 @@ record Layout(
         Map<String, SimulatedFileSystem> plain;
         String secret;
         try (Cluster cluster = new Cluster(Map.of(), directory, 0)) {
-            cluster.start(VOTERS.getFirst());
-            cluster.until(
-                    "three nodes vote",
-                    () -> cluster.reports()
-                                    .filter(root -> root.voters().size() == 3 && !root.joint())
-                                    .count()
-                            == 3);
+            cluster.found(VOTERS.getFirst());
+            awaitThreeVoters(cluster);
+            cluster.kill(VOTERS.getFirst());
+            cluster.start(VOTERS.getFirst()); // Now they get the address of d.
+            awaitThreeVoters(cluster);
             cluster.administer("a", "POST /v1/cluster/members?id=d&learner=true", "");
             cluster.start(Cluster.NODES);
             for (String user : List.of("app", "other")) { // A cluster without users would ignore secrets.
@@ -70,6 +68,15 @@ record Layout(
             cluster.administer("a", "POST /v1/shards/balancer?paused=false", "");
             return new Layout(directory, plain, disks(cluster), secret);
         }
+    }
+
+    private static void awaitThreeVoters(Cluster cluster) {
+        cluster.until(
+                "three nodes vote",
+                () -> cluster.reports()
+                                .filter(root -> root.voters().size() == 3 && !root.joint())
+                                .count()
+                        == 3);
     }
 
     private static void job(Cluster cluster, String request) {
