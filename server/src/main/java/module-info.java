@@ -18,6 +18,7 @@ module dev.varve.server {
     requires io.prometheus.writer.text;
     requires java.management;
     requires jdk.management;
+    requires jdk.net;
     requires org.slf4j;
     requires static transitive com.google.errorprone.annotations;
     requires static transitive org.jspecify;

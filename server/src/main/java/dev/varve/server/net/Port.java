@@ -7,9 +7,11 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.socket.SocketChannel;
+import io.netty.channel.socket.nio.NioChannelOption;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import java.net.InetSocketAddress;
 import java.util.concurrent.TimeUnit;
+import jdk.net.ExtendedSocketOptions;
 import org.jspecify.annotations.Nullable;
 
 /** A listening port for one protocol. Connections beyond the limits get one answer, a refusal. Thread-safe. */
@@ -18,6 +20,11 @@ public final class Port {
     private static final int BACKLOG = 1024;
     private static final long ACCEPT_MILLIS_AT_THE_END = 20;
     private static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(64 << 10, 128 << 10);
+
+    /** The silence before the first probe, as Redis has it. The connection ends after as long again without an answer. */
+    private static final int KEEPALIVE_SECONDS = 300;
+
+    private static final int KEEPALIVE_PROBES = 3;
 
     private final EventLoops loops;
     private final PortSecurity security;
@@ -55,6 +62,11 @@ public final class Port {
                 .option(ChannelOption.AUTO_READ, false)
                 .handler(descriptors)
                 .childOption(ChannelOption.TCP_NODELAY, true)
+                // Clients wait in silence for hours. The probes drop one whose machine has vanished.
+                .childOption(ChannelOption.SO_KEEPALIVE, true)
+                .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE), KEEPALIVE_SECONDS)
+                .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL), KEEPALIVE_SECONDS / KEEPALIVE_PROBES)
+                .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT), KEEPALIVE_PROBES)
                 // A client may close its side after the last request, and still wait for the answer.
                 .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WATER_MARK)

@@ -45,8 +45,6 @@ public final class RespListener {
     }
 
     private void connect(EventLoopContext loop, SocketChannel accepted, @Nullable Problem refusal) {
-        // Clients keep idle connections for hours. So the system finds out whether a silent client is still there.
-        accepted.config().setOption(ChannelOption.SO_KEEPALIVE, true);
         RespConnection connection = new RespConnection(server, loop, accepted, refusal);
         if (!server.security().takesPlain()) {
             accepted.pipeline().addLast(new TlsRequirement(connection));
