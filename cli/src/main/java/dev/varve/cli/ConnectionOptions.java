@@ -200,7 +200,7 @@ public final class ConnectionOptions {
         Path file = secretFile != null ? secretFile : file("VARVE_SECRET_FILE");
         if (secretFile == null && named != null && !named.isEmpty()) {
             source = "VARVE_SECRET";
-            text = named;
+            text = named.replace("\uFEFF", ""); // $(cat FILE) keeps the byte order mark of the file.
         } else if (file != null) {
             source = secretFile != null ? "--secret-file" : "VARVE_SECRET_FILE";
             text = CredentialFile.text(source, file);

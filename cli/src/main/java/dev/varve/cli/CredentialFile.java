@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the files of secrets, keys and certificates. Errors name the option. */
 public final class CredentialFile {
@@ -25,14 +26,13 @@ public final class CredentialFile {
     }
 
     /**
-     * Like {@link #hidden}, but the file is UTF-8, and a byte order mark and line ends stay as they are. Nodes of all
+     * Like {@link #hidden}, but a file in UTF-8 keeps its byte order mark, and all keep their line ends. Nodes of all
      * versions must read the same cluster secret from the same file.
      */
     public static String hiddenVerbatim(String option, Path file) {
-        String text = Utf8.decode(bytes(option, file));
-        if (text == null) {
-            throw notText(option, file);
-        }
+        byte[] bytes = bytes(option, file);
+        String utf8 = Utf8.decode(bytes);
+        String text = checked(option, file, utf8 != null ? utf8 : TextEncoding.decode(bytes));
         checkHidden(option, file);
         return text;
     }
@@ -54,15 +54,16 @@ public final class CredentialFile {
 
     /** A file of certificates, or of a client's secret, in a {@link TextEncoding}. Its lines end in {@code \n}. */
     public static String text(String option, Path file) {
-        String text = TextEncoding.decode(bytes(option, file));
-        if (text == null) {
-            throw notText(option, file);
-        }
-        return text.replace("\r\n", "\n");
+        return checked(option, file, TextEncoding.decode(bytes(option, file))).replace("\r\n", "\n");
     }
 
-    private static Usage notText(String option, Path file) {
-        return new Usage("The file " + file + " of " + option + " is not a text file.");
+    /** UTF-16 without a byte order mark is also valid UTF-8, with a zero byte beside each ASCII character. */
+    private static String checked(String option, Path file, @Nullable String text) {
+        if (text == null || text.indexOf(0) >= 0) {
+            throw new Usage("The file " + file + " of " + option + " is not a text file in UTF-8, or in UTF-16 with a"
+                    + " byte order mark. Save it as UTF-8.");
+        }
+        return text;
     }
 
     private static byte[] bytes(String option, Path file) {

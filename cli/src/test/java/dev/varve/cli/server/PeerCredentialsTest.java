@@ -2,9 +2,11 @@ package dev.varve.cli.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.cli.CredentialFile;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -52,6 +54,18 @@ class PeerCredentialsTest {
         assertThat(refused("--cluster-secret-file=" + file("short", "0123456789abcde\n\n", "rw-------")))
                 .contains("--cluster-secret-file")
                 .contains("has 15 characters");
+    }
+
+    @Test
+    void aSecretMayBeUtf16WithAByteOrderMark() throws IOException {
+        Path file = file("secret", "", "rw-------");
+        Files.writeString(file, "\uFEFF0123456789abcdef\r\n", StandardCharsets.UTF_16LE);
+        assertThat(CredentialFile.hiddenVerbatim("--cluster-secret-file", file)).isEqualTo("0123456789abcdef\r\n");
+
+        Files.writeString(file, "0123456789abcdef", StandardCharsets.UTF_16LE);
+        for (String option : List.of("--cluster-secret-file=", "--first-admin-file=")) {
+            assertThat(refused(option + file)).contains("UTF-16 with a byte order mark", "Save it as UTF-8");
+        }
     }
 
     @Test

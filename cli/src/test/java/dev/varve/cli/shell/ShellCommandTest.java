@@ -85,6 +85,13 @@ class ShellCommandTest {
     }
 
     @Test
+    void theVariableOfASecretMayHaveTheByteOrderMarkOfItsFile() {
+        shell.environment.put("VARVE_SECRET", "\uFEFFs3cret\r");
+        assertThat(run("put a 1")).as(shell.err()).isEqualTo(ExitCode.OK);
+        assertThat(server.authorization).isEqualTo("Bearer s3cret");
+    }
+
+    @Test
     void whatDoesNotBelongInAShellSaysSo() {
         assertThat(run("server --data x")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("in another terminal: varve server");

@@ -28,6 +28,7 @@ final class ClusterSecret {
     /** Starts the second secret of a file. A line break alone cannot, because a secret may have several lines. */
     private static final Pattern SECOND = Pattern.compile("^[ \\t]*also-accept:", Pattern.MULTILINE);
 
+    private static final String MARK = "\uFEFF";
     private static final String ALGORITHM = "HmacSHA256";
 
     private final SecretKeySpec key;
@@ -49,17 +50,22 @@ final class ClusterSecret {
      *
      * @throws IllegalArgumentException if it is shorter than {@value #CHARACTERS_MIN} characters
      */
-    ClusterSecret(String secret) {
+    private static ClusterSecret of(String secret) {
         if (secret.length() < CHARACTERS_MIN) {
             throw new IllegalArgumentException("a cluster secret (--cluster-secret-file) has " + secret.length()
                     + " characters, but must have " + CHARACTERS_MIN
                     + " or more. Create a random one: openssl rand -base64 32");
         }
+        return new ClusterSecret(secret);
+    }
+
+    ClusterSecret(String secret) {
         this.key = new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), ALGORITHM);
     }
 
     /**
-     * Returns the one or two secrets of a file. A node calls with the first, and accepts callers with either.
+     * Returns the one or two secrets of a file, and then their other {@linkplain #spellings spellings}. A node calls
+     * with the first, and accepts callers with any.
      *
      * @throws IllegalArgumentException if there are more, or one is too short
      */
@@ -69,7 +75,19 @@ final class ClusterSecret {
             throw new IllegalArgumentException("the file of --cluster-secret-file has " + (secrets.length - 1)
                     + " lines that start with 'also-accept:', but at most one is allowed");
         }
-        return Stream.of(secrets).map(each -> new ClusterSecret(each.strip())).toList();
+        List<String> given = Stream.of(secrets).map(String::strip).toList();
+        Stream<String> others = given.stream().flatMap(ClusterSecret::spellings).filter(each -> !given.contains(each));
+        return Stream.concat(given.stream().map(ClusterSecret::of), others.distinct().map(ClusterSecret::new))
+                .toList();
+    }
+
+    /**
+     * Returns a secret as editors save it: with and without a byte order mark, and with either kind of line end. A node
+     * still calls with the spelling of its own file, since that is the only one that a node of 0.6.0 accepts.
+     */
+    private static Stream<String> spellings(String secret) {
+        String plain = secret.replace(MARK, "").strip().replace("\r\n", "\n");
+        return Stream.of(plain, plain.replace("\n", "\r\n")).flatMap(each -> Stream.of(each, MARK + each));
     }
 
     /**
