@@ -544,6 +544,17 @@ class LauncherTest {
     }
 
     @Test
+    void theHeapFollowsTheMemoryInEachFormOfTheConfigurationFile() throws Exception {
+        for (String text : List.of(
+                "  http: 127.0.0.1:0\n  memory: 1GiB\n",
+                "http: 127.0.0.1:0\rmemory : '1GiB'\r",
+                "# before, memory: 2GiB\n{\"http\": \"127.0.0.1:0\", \"memory\": \"1GiB\"}")) {
+            Path config = Files.writeString(directory.resolve("varve.yaml"), text);
+            assertThat(heap(Map.of(), "server", "--config", config.toString())).as(text).isEqualTo("-Xmx384m");
+        }
+    }
+
+    @Test
     void aConfigurationFileMayComeFromWindowsOrFromTheHomeDirectory() throws Exception {
         Path config = directory.resolve("varve.yaml");
         String text = "memory: 1GiB\r\nhttp: 127.0.0.1:0\r\n";

@@ -18,7 +18,9 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.composer.Composer;
 import org.snakeyaml.engine.v2.exceptions.Mark;
@@ -50,6 +52,12 @@ final class Settings {
 
     private static final Pattern SERVICE_VARIABLE =
             Pattern.compile("_SERVICE_HOST$|_SERVICE_PORT(_|$)|_PORT_[0-9]+_(TCP|UDP|SCTP)(_|$)");
+
+    /** Copied from a web page or saved by Windows, a path with one of these would name another, new directory. */
+    private static final Pattern STRAY = Pattern.compile("[\\p{Cc}\\u00A0\\u200B\\u202F\\uFEFF]|^[\\u2018\\u201C\\u201E]");
+
+    private static final Pattern NO_BREAK_SPACE = Pattern.compile("^[ \\w-]*:?([\\u00A0\\u202F])", Pattern.MULTILINE);
+    private static final Set<String> YAML_NULLS = Set.of("~", "null", "Null", "NULL");
     private static final String CONFIG = "config";
     private static final int FILE_BYTES_MAX = 1 << 20;
 
@@ -122,6 +130,10 @@ final class Settings {
     }
 
     private void set(OptionSpec option, String text, String place) {
+        Matcher stray = STRAY.matcher(text);
+        if (stray.find()) {
+            throw new Usage(place + ": the value has " + character(stray.group()) + ". Remove it.");
+        }
         try {
             option.setValue(convert(option, text));
         } catch (Exception e) {
@@ -129,6 +141,11 @@ final class Settings {
             String why = e instanceof TypeConversionException ? e.getMessage() : "'" + text + "' is not valid";
             throw new Usage(place + ": " + why + ".");
         }
+    }
+
+    private static String character(String text) {
+        int code = text.codePointAt(0);
+        return String.format(Locale.ROOT, "the character U+%04X, %s", code, Character.getName(code));
     }
 
     private Object convert(OptionSpec option, String text) throws Exception {
@@ -191,27 +208,7 @@ final class Settings {
     private record Setting(String place, String value) {}
 
     private Map<String, Setting> read(Path file) {
-        Node document;
-        try {
-            LoadSettings settings =
-                    LoadSettings.builder().setLabel(file.toString()).build();
-            // Not constructed as Java objects: values stay as they are written, since the name 1.10 is no number.
-            StreamReader text = new StreamReader(settings, TextInput.read(file, FILE_BYTES_MAX));
-            document = new Composer(settings, new ParserImpl(settings, text))
-                    .getSingleNode()
-                    .orElse(null);
-        } catch (IOException e) {
-            throw new Usage("The configuration file " + file + " cannot be read: " + IoErrors.describe(e) + ".");
-        } catch (TransferException e) {
-            throw new Usage(String.valueOf(e.getMessage()));
-        } catch (MarkedYamlEngineException e) {
-            // A colon or quotation mark is missed only after the line that lacks it.
-            Optional<Mark> mark =
-                    e instanceof ScannerException ? e.getContextMark().or(e::getProblemMark) : e.getProblemMark();
-            throw new Usage(place(file, mark) + ": this is not valid YAML: " + e.getProblem() + ".");
-        } catch (YamlEngineException e) {
-            throw new Usage("The configuration file " + file + " is not valid YAML: " + e.getMessage());
-        }
+        Node document = parse(file, text(file));
         if (document == null) {
             return Map.of();
         }
@@ -230,6 +227,41 @@ final class Settings {
         return settings;
     }
 
+    private static String text(Path file) {
+        try {
+            return TextInput.read(file, FILE_BYTES_MAX);
+        } catch (IOException e) {
+            throw new Usage("The configuration file " + file + " cannot be read: " + IoErrors.describe(e) + ".");
+        } catch (TransferException e) {
+            throw new Usage(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Returns null if the file is empty. */
+    private static @Nullable Node parse(Path file, String text) {
+        // YAML takes such a space as a part of the name, and reports an error only in the next line, if at all.
+        Matcher space = NO_BREAK_SPACE.matcher(text);
+        if (space.find()) {
+            throw new Usage(file + ", line " + text.substring(0, space.end()).lines().count() + ": replace "
+                    + character(space.group(1)) + " by a space.");
+        }
+        try {
+            LoadSettings settings =
+                    LoadSettings.builder().setLabel(file.toString()).build();
+            // Not constructed as Java objects: values stay as they are written, since the name 1.10 is no number.
+            return new Composer(settings, new ParserImpl(settings, new StreamReader(settings, text)))
+                    .getSingleNode()
+                    .orElse(null);
+        } catch (MarkedYamlEngineException e) {
+            // A colon or quotation mark is missed only after the line that lacks it.
+            Optional<Mark> mark =
+                    e instanceof ScannerException ? e.getContextMark().or(e::getProblemMark) : e.getProblemMark();
+            throw new Usage(place(file, mark) + ": this is not valid YAML: " + e.getProblem() + ".");
+        } catch (YamlEngineException e) {
+            throw new Usage("The configuration file " + file + " is not valid YAML: " + e.getMessage());
+        }
+    }
+
     private static String place(Path file, Optional<Mark> mark) {
         return file + mark.map(at -> ", line " + (at.getLine() + 1)).orElse("");
     }
@@ -245,6 +277,10 @@ final class Settings {
 
     private static String scalar(String place, Node node) {
         if (node instanceof ScalarNode scalar && !scalar.getValue().isEmpty()) {
+            if (scalar.isPlain() && YAML_NULLS.contains(scalar.getValue())) {
+                throw new Usage(place + ": " + scalar.getValue() + " means no value in YAML. Leave the line out for the"
+                        + " default, or put the value in quotation marks.");
+            }
             return scalar.getValue();
         }
         throw new Usage(place + ": expected one value.");

@@ -228,6 +228,25 @@ class SettingsTest {
                 .hasMessageContaining(error));
     }
 
+    /** Each of these would start an empty store in a directory that nobody has meant. */
+    @Test
+    void aValueThatOnlyLooksRightIsRefusedWithItsCause() throws IOException {
+        Map<String, String> errors = Map.of(
+                "data: /var/lib/varve\u00A0", "line 2: data: the value has the character U+00A0, NO-BREAK SPACE",
+                "data: \u201C/var/lib/varve\u201D", "U+201C, LEFT DOUBLE QUOTATION MARK",
+                "data: |\n  /var/lib/varve", "U+000A",
+                "data:\u00A0/var/lib/varve", "line 2: replace the character U+00A0, NO-BREAK SPACE by a space",
+                "data: null", "null means no value in YAML",
+                "data: ~", "~ means no value in YAML");
+        errors.forEach((line, error) -> assertThatThrownBy(() -> fillFrom("node-id: a\n" + line + "\n"))
+                .as(line)
+                .isInstanceOf(Usage.class)
+                .hasMessageContaining(error));
+        assertThatThrownBy(() -> fill(Map.of("VARVE_DATA", "/data\r")))
+                .hasMessageContainingAll("VARVE_DATA", "CARRIAGE RETURN");
+        assertThat(fillFrom("node-id: \"null\" # 1\u00A0GiB\n").nodeId).isEqualTo("null");
+    }
+
     @Test
     void anEmptyFileSetsNothing() throws IOException {
         assertThat(fillFrom("# nothing\n").nodeId).isEqualTo("node1");
