@@ -80,6 +80,8 @@ public enum ErrorCode {
     TOO_LARGE(413, "too-large", "The request is too large"),
     /** The request line is longer than the limit. */
     URI_TOO_LONG(414, "uri-too-long", "The request line is too long"),
+    /** The body has a {@code Content-Encoding}, such as gzip. */
+    UNSUPPORTED_ENCODING(415, "unsupported-encoding", "The encoding of the body is not supported"),
     /** No byte that the header {@code Range} asks for exists. */
     RANGE_NOT_SATISFIABLE(416, "range-not-satisfiable", "The range is outside the value"),
     /** The request has an expectation other than 100-continue. */

@@ -203,7 +203,7 @@ public final class ParameterText {
     }
 
     /** Returns the beginning of a text from a client, for a message. */
-    static String shown(String text) {
+    public static String shown(String text) {
         return text.length() <= SHOWN_CHARACTERS_MAX ? text : text.substring(0, SHOWN_CHARACTERS_MAX) + "...";
     }
 

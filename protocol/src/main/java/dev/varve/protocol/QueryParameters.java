@@ -8,8 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The query of a request. Values may be any bytes, not only UTF-8. Percent-escapes are decoded, {@code +} means a
- * space, and every other byte stands for itself. Unknown parameters are ignored unless {@link #requireOnly} is called.
- * Immutable.
+ * space, and every other byte stands for itself. Immutable.
  */
 public final class QueryParameters {
 
@@ -46,6 +45,14 @@ public final class QueryParameters {
     public static final String ID = "id";
     public static final String LEARNER = "learner";
     public static final String TO = "to";
+
+    // ---- Users ----
+
+    /** True to make a change that leaves no administrator. */
+    public static final String FORCE = "force";
+
+    /** How long a new secret is valid. */
+    public static final String EXPIRES = "expires";
 
     // ---- What servers do ----
 
@@ -225,21 +232,14 @@ public final class QueryParameters {
         return given == 1 && empty == 1 ? null : optional(name, name64);
     }
 
-    /**
-     * Checks that the query has no parameters besides the given ones.
-     *
-     * @throws ProblemException if it has another one
-     */
-    public void requireOnly(List<String> names) {
+    /** Returns the name of the first parameter that is none of the given ones; null if there is no such parameter. */
+    public @Nullable String firstUnknown(List<String> names) {
         for (int i = 0; i < parameters.size(); i++) {
             if (!isAnyOf(parameters.get(i), names)) {
-                String name = new String(parameters.get(i).name(), StandardCharsets.UTF_8);
-                throw new ProblemException(
-                        ErrorCode.UNKNOWN_PARAMETER,
-                        "This route has no query parameter \"" + ParameterText.shown(name) + "\".",
-                        "Its parameters are " + String.join(", ", names) + ". Write a literal & in a value as %26.");
+                return new String(parameters.get(i).name(), StandardCharsets.UTF_8);
             }
         }
+        return null;
     }
 
     private static boolean isAnyOf(Parameter parameter, List<String> names) {

@@ -1,7 +1,9 @@
 package dev.varve.protocol;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 
@@ -30,21 +32,25 @@ public record UserJson(boolean disabled, List<UserRight> rights) {
     }
 
     /**
-     * Parses the body.
+     * Parses the body. It may be what {@code GET} has answered, but cannot change the name or the secrets in that.
      *
+     * @param user the name of the user
+     * @param secretIds the ids of the user's secrets
      * @throws ProblemException if it has another form
      */
-    public static UserJson parse(byte[] json) {
-        return JsonBody.read(json, json.length, REMEDY, UserJson::user);
+    public static UserJson parse(byte[] json, String user, Set<String> secretIds) {
+        return JsonBody.read(json, json.length, REMEDY, parser -> user(parser, user, secretIds));
     }
 
-    private static UserJson user(JsonParser parser) {
+    private static UserJson user(JsonParser parser, String user, Set<String> secretIds) {
+        Set<String> seen = new HashSet<>();
         boolean disabled = false;
         List<UserRight> rights = null;
         expect(parser.nextToken() == JsonToken.START_OBJECT, "The body is not a JSON object.");
         while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
             String name = parser.currentName();
             JsonToken value = parser.nextToken();
+            expect(seen.add(name), "The name \"" + ParameterText.shown(name) + "\" appears more than once.");
             switch (name) {
                 case "disabled" -> {
                     expect(value.isBoolean(), "\"disabled\" is neither true nor false.");
@@ -57,14 +63,40 @@ public record UserJson(boolean disabled, List<UserRight> rights) {
                         rights.add(right(parser));
                     }
                 }
-                // What GET answers can be sent back: its other members are ignored.
-                case "name", "secrets" -> parser.skipChildren();
-                default -> throw malformed("There is no member \"" + name + "\".");
+                case "name" ->
+                    expect(
+                            value == JsonToken.VALUE_STRING && parser.getString().equals(user),
+                            "\"name\" differs from the name in the path, and a user cannot be renamed.");
+                case "secrets" ->
+                    expect(
+                            secretIds(parser).equals(secretIds),
+                            "\"secrets\" differs from the secrets of the user. Only the routes below"
+                                    + " /v1/users/NAME/secrets change them.");
+                default -> throw malformed("There is no member \"" + ParameterText.shown(name) + "\".");
             }
         }
         expect(parser.nextToken() == null, "The body continues after the JSON object.");
         expect(rights != null, "There is no member \"rights\".");
         return new UserJson(disabled, rights == null ? List.of() : rights);
+    }
+
+    /** Returns the ids in an array of secrets. A secret without one has an empty id. */
+    private static Set<String> secretIds(JsonParser parser) {
+        expect(parser.currentToken() == JsonToken.START_ARRAY, "\"secrets\" is not an array.");
+        Set<String> ids = new HashSet<>();
+        while (parser.nextToken() != JsonToken.END_ARRAY) {
+            expect(parser.currentToken() == JsonToken.START_OBJECT, "A member of \"secrets\" is not an object.");
+            String id = "";
+            while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
+                boolean isId = parser.currentName().equals("id");
+                if (parser.nextToken() == JsonToken.VALUE_STRING && isId) {
+                    id = parser.getString();
+                }
+                parser.skipChildren();
+            }
+            ids.add(id);
+        }
+        return ids;
     }
 
     private static UserRight right(JsonParser parser) {

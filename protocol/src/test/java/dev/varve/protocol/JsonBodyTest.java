@@ -9,6 +9,7 @@ import java.nio.charset.Charset;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -30,14 +31,14 @@ class JsonBodyTest {
     void aByteOrderMarkNamesTheEncodingAndIsNotPartOfTheText(String name) {
         Charset charset = Charset.forName(name);
         assertThat(batchPut("\uFEFF{\"ü\":\"\uFEFF😀\"}\r\n".getBytes(charset))).containsExactly("ü\uFEFF😀");
-        assertThat(UserJson.parse(("\uFEFF" + USER).getBytes(charset)).rights())
+        assertThat(UserJson.parse(("\uFEFF" + USER).getBytes(charset), "ann", Set.of()).rights())
                 .containsExactly(new UserRight("read", "ü😀"));
         assertThat(TextEncoding.decode("\uFEFFü".getBytes(charset))).isEqualTo("ü");
     }
 
     @Test
     void utf16WithoutAMarkIsNotGuessed() {
-        assertThatThrownBy(() -> UserJson.parse(USER.getBytes(UTF_16LE))).isInstanceOf(ProblemException.class);
+        assertThatThrownBy(() -> UserJson.parse(USER.getBytes(UTF_16LE), "ann", Set.of())).isInstanceOf(ProblemException.class);
     }
 
     @Test

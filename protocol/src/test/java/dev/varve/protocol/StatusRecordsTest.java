@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -91,7 +92,7 @@ class StatusRecordsTest {
         assertThat(UserStatus.parseAll(UserStatus.toJson(List.of(user, user)))).containsExactly(user, user);
         assertThat(UserStatus.parse(user.toWhoamiJson()))
                 .isEqualTo(new UserStatus("ann", false, rights, List.of(), null, null, 0));
-        assertThat(UserJson.parse(user.settings().toJson().getBytes(UTF_8))).isEqualTo(new UserJson(true, rights));
+        assertThat(UserJson.parse(user.settings().toJson().getBytes(UTF_8), user.name(), Set.of())).isEqualTo(new UserJson(true, rights));
     }
 
     @Test

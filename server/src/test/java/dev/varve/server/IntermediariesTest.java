@@ -26,21 +26,23 @@ class IntermediariesTest extends SharedServer {
                 "Content-Encoding: aws-chunked"
             })
     void aBodyThatIsNotTheValueItselfIsRefused(String header) throws IOException {
+        boolean encoded = header.startsWith("Content-Encoding");
+        int status = encoded ? 415 : 400;
         client.exchange(put("whole", "abcdefghij"));
         Answer answer = client.exchange(head("PUT /put?key=whole", "Content-Length: 4\r\n", header + "\r\n") + "ghij");
-        assertThat(answer.status()).as(answer.text()).isEqualTo(400);
-        assertThat(answer.text()).contains("\"code\":\"malformed-request\"", "Content-");
+        assertProblem(answer, status, encoded ? "unsupported-encoding" : "malformed-request");
+        assertThat(answer.text()).contains("Content-");
         assertThat(client.exchange(head("GET /read?key=whole")).text()).isEqualTo("abcdefghij");
 
         String batch = "{\"whole\":\"x\"}";
         assertThat(client.exchange(head("POST /batchput", "Content-Length: 13\r\n", header + "\r\n") + batch)
                         .status())
-                .isEqualTo(400);
+                .isEqualTo(status);
         String chunked = head("PUT /put?key=whole", "Transfer-Encoding: chunked\r\n", "Trailer: X\r\n");
         assertThat(client.exchange(chunked + "4\r\nghij\r\n0\r\n" + header + "\r\n\r\n")
                         .status())
                 .as("in a trailer")
-                .isEqualTo(400);
+                .isEqualTo(status);
         assertThat(client.isClosed()).as("behind a refused chunked body").isTrue();
         assertThat(server.store().get("whole".getBytes(java.nio.charset.StandardCharsets.US_ASCII)))
                 .hasSize(10);

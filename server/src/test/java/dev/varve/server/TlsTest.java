@@ -305,6 +305,28 @@ class TlsTest {
         }
     }
 
+    /** Such a port refuses anonymous, so its rights leave nobody who could administer the server. */
+    @Test
+    void theOnlyAdministratorIsKeptBehindAPortThatDemandsASecret() throws Exception {
+        String secret;
+        try (VarveServer server = VarveServer.start(options().build());
+                RawClient client = secure(server)) {
+            String admin = "{\"rights\":[{\"admin\":true}]}";
+            client.exchange(head("PUT /v1/users/ann", "Content-Length: " + admin.length() + "\r\n") + admin);
+            secret = client.exchange(head("POST /v1/users/ann/secrets"))
+                    .text()
+                    .replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
+        }
+        try (VarveServer server = VarveServer.start(options().http("0.0.0.0", 0).build());
+                RawClient client = secure(server)) {
+            String login = "Authorization: Bearer " + secret + "\r\n";
+            String removal = "DELETE /v1/users/ann/secrets/" + secret.substring(4, 12);
+            assertThat(client.exchange(head(removal, login)).text()).contains("last-admin");
+            assertThat(client.exchange(head("DELETE /v1/users/ann", login)).text()).contains("last-admin");
+            assertThat(client.exchange(head(removal + "?force=true", login)).status()).isEqualTo(204);
+        }
+    }
+
     private static InetSocketAddress redisAddress(VarveServer server) {
         return onThisMachine(Objects.requireNonNull(server.respAddress()));
     }

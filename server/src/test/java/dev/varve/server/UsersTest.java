@@ -385,6 +385,14 @@ class UsersTest extends SharedServer {
     }
 
     @Test
+    void theLastSecretOfTheLastAdministratorIsKept() throws IOException {
+        assertProblem(call("DELETE", "/v1/users/root/secrets/" + admin.substring(4, 12), admin, ""), 409, "last-admin");
+        String second = secret(admin, "root", "");
+        assertThat(call("DELETE", "/v1/users/root/secrets/" + second.substring(4, 12), admin, "").status())
+                .isEqualTo(204);
+    }
+
+    @Test
     void whatIsNoUserIsRefused() throws IOException {
         assertProblem(call("PUT", "/v1/users/Ann", admin, REVOKE), 400, "invalid-argument");
         assertProblem(call("PUT", "/v1/users/ann", admin, "{}"), 400, "malformed-body");

@@ -116,7 +116,7 @@ abstract sealed class UserTask implements Callable<Integer> {
     /** A change that may leave no administrator. */
     abstract static sealed class Change extends OfOne {
 
-        @Option(names = "--force", description = "Make the change even if no user with the right 'admin' is left.")
+        @Option(names = "--force", description = "Make the change even if no user with the right 'admin' and a secret is left.")
         private boolean force;
 
         private Change(Console console) {
@@ -124,7 +124,11 @@ abstract sealed class UserTask implements Callable<Integer> {
         }
 
         final String target() {
-            return new RequestTarget(path())
+            return target(path());
+        }
+
+        final String target(String path) {
+            return new RequestTarget(path)
                     .with("force", force ? "true" : null)
                     .text();
         }
@@ -368,7 +372,7 @@ abstract sealed class UserTask implements Callable<Integer> {
 
     /** Adds or removes a secret. */
     @Command(name = "secret", description = "Prints a further secret of a user, or removes one. A user has up to four.")
-    static final class Secret extends OfOne {
+    static final class Secret extends Change {
 
         @Option(
                 names = "--expires",
@@ -395,7 +399,7 @@ abstract sealed class UserTask implements Callable<Integer> {
                 throw new Usage("--expires is for a new secret, and cannot be used with --remove.");
             } else {
                 String secret = path() + "/secrets/" + RequestTarget.encode(id.getBytes(StandardCharsets.UTF_8));
-                run(client -> client.document("DELETE", secret, null, null));
+                run(client -> client.document("DELETE", target(secret), null, null));
                 console.println("The secret " + id + " of " + name + " was removed.");
             }
         }

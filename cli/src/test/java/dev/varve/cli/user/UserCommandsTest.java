@@ -83,7 +83,7 @@ class UserCommandsTest {
             answer(exchange, 202, "{\"id\":\"1\",\"secret\":\"vrv_1_new\",\"warning\":\"Shard 3 lacks it.\"}");
         } else if (unconfirmed && exchange.getRequestMethod().equals("PUT")) {
             answer(exchange, 504, "{\"code\":\"outcome-unknown\",\"detail\":\"" + unconfirmedPut + "\"}");
-        } else if (path.contains("/secrets")) {
+        } else if (path.contains("/secrets") && (!name.equals("last") || path.endsWith("?force=true"))) {
             answer(
                     exchange,
                     200,
@@ -203,6 +203,8 @@ class UserCommandsTest {
                 .isEqualTo("anonymous: no rights\n  request from 10.0.0.9, 2030-01-01T00:00:00Z\n");
         assertThat(refused("user", "show", "app")).contains("There is no such user");
         assertThat(refused("user", "remove", "last")).contains("Or add --force.");
+        assertThat(refused("user", "secret", "last", "--remove", "1")).contains("Or add --force.");
+        assertThat(varve("user", "secret", "last", "--remove", "1", "--force")).contains("was removed");
     }
 
     @Test

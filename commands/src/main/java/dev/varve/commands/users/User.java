@@ -24,6 +24,9 @@ public record User(String name, boolean disabled, List<Right> rights, List<Secre
     /** The largest number of secrets. */
     public static final int SECRETS_MAX = 4;
 
+    /** The largest number of rights. */
+    public static final int RIGHTS_MAX = 1000;
+
     /** What requests without a secret may do until a row says something else. */
     static final User OPEN = new User(ANONYMOUS, false, List.of(Right.ALL), List.of(), 0);
 

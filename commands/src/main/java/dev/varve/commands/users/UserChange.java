@@ -28,13 +28,22 @@ public sealed interface UserChange {
         return needed ? ClusterLevel.USERS : 0;
     }
 
+    /** Who must be able to administer the cluster after a change. */
+    enum Guard {
+        /** Nobody: the change is forced. */
+        NONE,
+        /** An administrator with a valid secret, or {@code anonymous}. */
+        ANY_ADMIN,
+        /** An administrator with a valid secret, since the port refuses {@code anonymous} whatever its rights are. */
+        ADMIN_WITH_SECRET
+    }
+
     /**
      * Creates a user, or replaces what the user may do. The secrets stay.
      *
      * @param condition what must hold for the user's row: one of the constants, or its revision
-     * @param force true to make the change even if nobody can administer the cluster afterwards
      */
-    record Put(String name, boolean disabled, List<Right> rights, long condition, boolean force) implements UserChange {
+    record Put(String name, boolean disabled, List<Right> rights, long condition, Guard guard) implements UserChange {
 
         /** The change needs no condition. */
         public static final long ALWAYS = -1;
@@ -44,7 +53,7 @@ public sealed interface UserChange {
     }
 
     /** Removes a user with all secrets. */
-    record Remove(String name, boolean force) implements UserChange {}
+    record Remove(String name, Guard guard) implements UserChange {}
 
     /**
      * Adds a secret.
@@ -98,7 +107,7 @@ public sealed interface UserChange {
     }
 
     /** Removes a secret. */
-    record RemoveSecret(String name, long id) implements UserChange {}
+    record RemoveSecret(String name, long id, Guard guard) implements UserChange {}
 
     /**
      * Creates the first administrator, and takes all rights from {@code anonymous}. Does nothing if there are other

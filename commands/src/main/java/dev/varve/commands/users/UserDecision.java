@@ -1,5 +1,6 @@
 package dev.varve.commands.users;
 
+import dev.varve.commands.users.UserChange.Guard;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.quotas.QuotaChange;
@@ -28,7 +29,6 @@ public record UserDecision(
         @Nullable String removed,
         @Nullable UnaryOperator<FrameEncoder> others) {
 
-    private static final int RIGHTS_MAX = 1000;
     private static final byte[] NOTHING = {};
 
     /** Why a change is refused. The numbers are sent between nodes and never change. */
@@ -122,15 +122,15 @@ public record UserDecision(
                             ? "there is no user '" + put.name() + "'"
                             : "user '" + put.name() + "' exists, and was changed since it was read");
         }
-        if (put.rights().size() > RIGHTS_MAX) {
-            return refuse(Refusal.INVALID, "a user can have " + RIGHTS_MAX + " rights at most");
+        if (put.rights().size() > User.RIGHTS_MAX) {
+            return refuse(Refusal.INVALID, "a user can have " + User.RIGHTS_MAX + " rights at most");
         }
         if (present == null && table.all().size() >= UserTable.USERS_MAX) {
             return refuse(Refusal.INVALID, "there are " + UserTable.USERS_MAX + " users, which is the limit");
         }
         User changed =
                 new User(put.name(), put.disabled(), put.rights(), present == null ? List.of() : present.secrets(), 0);
-        return !put.force() && isLastAdmin(present, changed, table, nowMicros) ? lastAdmin() : write(changed);
+        return locksOut(put.guard(), present, changed, table, nowMicros) ? lastAdmin() : write(changed);
     }
 
     private static UserDecision ofPresent(UserChange change, User present, UserTable table, long nowMicros) {
@@ -140,7 +140,7 @@ public record UserDecision(
                 if (present.isAnonymous()) {
                     return refuse(Refusal.INVALID, "'anonymous' cannot be removed; take its rights, or disable it");
                 }
-                return !remove.force() && isLastAdmin(present, null, table, nowMicros)
+                return locksOut(remove.guard(), present, null, table, nowMicros)
                         ? lastAdmin()
                         : new UserDecision(null, "", List.of(), present.name(), null);
             }
@@ -161,6 +161,9 @@ public record UserDecision(
                 if (!secrets.removeIf(secret -> secret.id() == remove.id())) {
                     return refuse(Refusal.NO_SUCH_USER, "user '" + present.name() + "' has no secret with this id");
                 }
+                if (locksOut(remove.guard(), present, withSecrets(present, secrets), table, nowMicros)) {
+                    return lastAdmin();
+                }
             }
             case UserChange.Put _,
                     UserChange.Found _,
@@ -168,7 +171,11 @@ public record UserDecision(
                     UserChange.OfEvents _,
                     UserChange.OfQuota _ -> throw new IllegalStateException("decided elsewhere");
         }
-        return write(new User(present.name(), present.disabled(), present.rights(), secrets, 0));
+        return write(withSecrets(present, secrets));
+    }
+
+    private static User withSecrets(User user, List<Secret> secrets) {
+        return new User(user.name(), user.disabled(), user.rights(), secrets, 0);
     }
 
     private static UserDecision found(UserChange.Found found, UserTable table, long nowMicros) {
@@ -186,19 +193,21 @@ public record UserDecision(
     }
 
     /** Returns whether a user is the only one who can administer the cluster, and could not any more. */
-    private static boolean isLastAdmin(
-            @Nullable User present, @Nullable User changed, UserTable table, long nowMicros) {
-        return present != null
+    private static boolean locksOut(
+            Guard guard, @Nullable User present, @Nullable User changed, UserTable table, long nowMicros) {
+        return guard != Guard.NONE
+                && present != null
                 && present.administers(nowMicros)
                 && (changed == null || !changed.administers(nowMicros))
                 && table.all().stream()
+                        .filter(other -> guard == Guard.ANY_ADMIN || !other.isAnonymous())
                         .noneMatch(other -> !other.name().equals(present.name()) && other.administers(nowMicros));
     }
 
     private static UserDecision lastAdmin() {
         return refuse(
                 Refusal.LAST_ADMIN,
-                "no other user has the right admin and a secret, so nobody could administer the cluster afterwards");
+                "no user would have the right admin and a valid secret, so nobody could administer the cluster");
     }
 
     /**

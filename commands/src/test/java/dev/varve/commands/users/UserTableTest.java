@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.KeyRange;
 import java.lang.management.ManagementFactory;
+import dev.varve.commands.users.UserChange.Guard;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class UserTableTest {
@@ -39,6 +41,44 @@ class UserTableTest {
         assertThat(Secret.text(Secret.id(secret))).isEqualTo(secret.substring(4, 12));
         assertThat(List.of("", secret + "x", secret.replace("vrv_", "vrx_"), secret.substring(1) + "\u0000"))
                 .noneMatch(Secret::isWellFormed);
+    }
+
+    private static UserDecision.@Nullable Refusal refusal(UserChange change, User... users) {
+        return UserDecision.of(change, new UserTable(1, List.of(users)), NOW).refusal();
+    }
+
+    @Test
+    void theLastValidSecretOfAnyAdministratorIsRemovedOnlyByForce() {
+        Secret valid = stored(Secret.generate(random), 0);
+        Secret expired = stored(Secret.generate(random), NOW);
+        User closed = new User(User.ANONYMOUS, false, List.of(), List.of(), 1);
+        User ann = new User("ann", false, List.of(Right.ALL), List.of(valid, expired), 1);
+        List<Secret> others = List.of(stored(Secret.generate(random), 0));
+        UserChange removal = new UserChange.RemoveSecret("ann", valid.id(), Guard.ANY_ADMIN);
+
+        assertThat(refusal(removal, closed, ann)).isEqualTo(UserDecision.Refusal.LAST_ADMIN);
+        assertThat(refusal(removal, closed, ann, new User("bob", true, List.of(Right.ALL), others, 1)))
+                .as("beside a disabled administrator")
+                .isEqualTo(UserDecision.Refusal.LAST_ADMIN);
+        assertThat(refusal(removal, closed, ann, new User("bob", false, List.of(Right.ALL), others, 1))).isNull();
+        assertThat(refusal(new UserChange.RemoveSecret("ann", expired.id(), Guard.ANY_ADMIN), closed, ann)).isNull();
+        assertThat(refusal(new UserChange.RemoveSecret("ann", valid.id(), Guard.NONE), closed, ann)).isNull();
+    }
+
+    @Test
+    void anonymousIsNoAdministratorBehindAPortThatRequiresASecret() {
+        Secret secret = stored(Secret.generate(random), 0);
+        User ann = new User("ann", false, List.of(Right.ALL), List.of(secret), 1);
+        for (Guard guard : List.of(Guard.ANY_ADMIN, Guard.ADMIN_WITH_SECRET)) {
+            for (UserChange change : List.of(
+                    new UserChange.RemoveSecret("ann", secret.id(), guard),
+                    new UserChange.Remove("ann", guard),
+                    new UserChange.Put("ann", true, ann.rights(), UserChange.Put.ALWAYS, guard))) {
+                assertThat(refusal(change, ann))
+                        .as("%s", change)
+                        .isEqualTo(guard == Guard.ANY_ADMIN ? null : UserDecision.Refusal.LAST_ADMIN);
+            }
+        }
     }
 
     @Test
@@ -154,7 +194,7 @@ class UserTableTest {
                 .mapToObj(i -> user("u" + i))
                 .toList();
         UserTable full = new UserTable(1, many);
-        UserChange.Put put = new UserChange.Put("one-more", false, List.of(), UserChange.Put.ALWAYS, false);
+        UserChange.Put put = new UserChange.Put("one-more", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
         assertThat(UserDecision.of(put, full, NOW).refusal()).isEqualTo(UserDecision.Refusal.INVALID);
         assertThat(UserDecision.of(put, new UserTable(1, many.subList(1, many.size())), NOW)
                         .refusal())

@@ -9,6 +9,7 @@ import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.UserChange.Guard;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.UserRow;
@@ -30,6 +31,8 @@ public final class UserCodec {
     private static final int CHANGED = 1;
     private static final int REFUSED = 2;
     private static final int FAILED = 3;
+    private static final int FORCED = 1;
+    private static final int NEEDS_SECRET = 2;
 
     private UserCodec() {}
 
@@ -43,10 +46,10 @@ public final class UserCodec {
         switch (forwarded.change()) {
             case UserChange.Put put -> {
                 out.u8(PUT).text(put.name()).u8(put.disabled() ? 1 : 0).i64(put.condition());
-                out.u8(put.force() ? 1 : 0).u16(put.rights().size());
+                out.u8(put.guard() == Guard.NONE ? 1 : 0).u16(put.rights().size());
                 put.rights().forEach(right -> out.u8(right.kind().number()).shortBytes(right.prefix()));
             }
-            case UserChange.Remove remove -> out.u8(REMOVE).text(remove.name()).u8(remove.force() ? 1 : 0);
+            case UserChange.Remove remove -> out.u8(REMOVE).text(remove.name()).u8(remove.guard() == Guard.NONE ? 1 : 0);
             case UserChange.AddSecret add ->
                 out.u8(ADD_SECRET)
                         .text(add.name())
@@ -73,7 +76,15 @@ public final class UserCodec {
                 change.added().forEach(library -> out.longBytes(library.encode()));
             }
         }
-        return out.i64(forwarded.sender().secretId()).bytes();
+        out.i64(forwarded.sender().secretId());
+        int guard = switch (forwarded.change()) {
+            case UserChange.Put put when put.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
+            case UserChange.Remove remove when remove.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
+            case UserChange.RemoveSecret remove when remove.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
+            case UserChange.RemoveSecret remove when remove.guard() == Guard.NONE -> FORCED;
+            default -> 0;
+        };
+        return (guard == 0 ? out : out.u8(guard)).bytes();
     }
 
     /**
@@ -86,7 +97,23 @@ public final class UserCodec {
         String sender = in.text();
         long usersRevision = in.i64();
         UserChange change = change(in);
-        return new Forwarded(new Sender(sender, usersRevision, in.i64Or(0)), change);
+        Sender from = new Sender(sender, usersRevision, in.i64Or(0));
+        int guard = in.u8Or(0);
+        return new Forwarded(
+                from, guard == 0 ? change : with(change, guard == FORCED ? Guard.NONE : Guard.ADMIN_WITH_SECRET));
+    }
+
+    private static UserChange with(UserChange change, Guard guard) {
+        return switch (change) {
+            case UserChange.Put put -> new UserChange.Put(put.name(), put.disabled(), put.rights(), put.condition(), guard);
+            case UserChange.Remove remove -> new UserChange.Remove(remove.name(), guard);
+            case UserChange.RemoveSecret remove -> new UserChange.RemoveSecret(remove.name(), remove.id(), guard);
+            default -> change;
+        };
+    }
+
+    private static Guard guard(int force) {
+        return force == 0 ? Guard.ANY_ADMIN : Guard.NONE;
     }
 
     private static UserChange change(BodyReader in) {
@@ -96,12 +123,12 @@ public final class UserCodec {
             case PUT -> {
                 boolean disabled = in.u8() != 0;
                 long condition = in.i64();
-                boolean force = in.u8() != 0;
-                yield new UserChange.Put(name, disabled, rights(in), condition, force);
+                Guard guard = guard(in.u8());
+                yield new UserChange.Put(name, disabled, rights(in), condition, guard);
             }
-            case REMOVE -> new UserChange.Remove(name, in.u8() != 0);
+            case REMOVE -> new UserChange.Remove(name, guard(in.u8()));
             case ADD_SECRET -> new UserChange.AddSecret(name, in.i64(), in.shortBytes(), in.i64());
-            case REMOVE_SECRET -> new UserChange.RemoveSecret(name, in.i64());
+            case REMOVE_SECRET -> new UserChange.RemoveSecret(name, in.i64(), Guard.ANY_ADMIN);
             case FOUND -> new UserChange.Found(name, in.i64(), in.shortBytes());
             case EVENTS -> new UserChange.OfEvents(EventSetting.ofRow(in.shortBytes()));
             case QUOTA -> new UserChange.OfQuota(new QuotaChange(in.shortBytes(), in.i64(), WhenFull.of(in.u8())));

@@ -33,6 +33,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
@@ -78,7 +79,7 @@ class ClusterUsersTest {
     }
 
     private static void put(ServedStore node, String name, Right... rights) throws Exception {
-        make(node, new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, true));
+        make(node, new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE));
         if (!name.equals(User.ANONYMOUS)) {
             make(node, new UserChange.AddSecret(name, SECRET, new byte[32], 0));
         }
@@ -156,7 +157,7 @@ class ClusterUsersTest {
                 });
             }
             InProcessCluster.until("there are writes", () -> last.get() > 50);
-            UserOutcome removed = change(leader, new UserChange.Remove("app", false), ADMIN);
+            UserOutcome removed = change(leader, new UserChange.Remove("app", UserChange.Guard.ANY_ADMIN), ADMIN);
             for (Thread writer : writers) {
                 writer.join();
             }
@@ -184,7 +185,7 @@ class ClusterUsersTest {
             // An older node sends no user, which stands for anonymous.
             assertThat(write(follower, "k", User.ANONYMOUS).get()).isEqualTo(StoreException.Kind.NOT_ALLOWED);
             assertThat(write(follower, "k", User.ADMIN_SECRET).get()).isInstanceOf(Long.class);
-            UserChange put = new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, false);
+            UserChange put = new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
             assertThat(change(follower, put, sender("app", 0)).failure())
                     .extracting(StoreException::kind)
                     .isEqualTo(StoreException.Kind.NOT_ALLOWED);
@@ -197,14 +198,40 @@ class ClusterUsersTest {
         }
     }
 
+    @Test
+    void ofTwoAdministratorsWhoRemoveTheirSecretsAtOnceOneRemains() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            List<String> admins = List.of("n2", "n3"); // Each asks the node of that name.
+            for (String admin : admins) {
+                put(cluster.node("n1"), admin, Right.ALL);
+            }
+            put(cluster.node("n1"), User.ANONYMOUS);
+
+            Map<String, CompletableFuture<UserOutcome>> removals = new TreeMap<>();
+            for (String admin : admins) {
+                removals.put(admin, new CompletableFuture<>());
+                UserChange removal = new UserChange.RemoveSecret(admin, SECRET, UserChange.Guard.ANY_ADMIN);
+                cluster.node(admin).users().change(removal, ADMIN, soon(), removals.get(admin)::complete);
+            }
+            removals.values().removeIf(removal -> removal.join().isSaved());
+
+            assertThat(removals).hasSize(1);
+            for (var refused : removals.entrySet()) {
+                assertThat(refused.getValue().get().refusal()).isEqualTo(UserDecision.Refusal.LAST_ADMIN);
+                String admin = refused.getKey();
+                make(cluster.node(admin), new UserChange.RemoveSecret(admin, SECRET, UserChange.Guard.NONE));
+            }
+        }
+    }
+
     private static void aSecretThatALaggingNodeAcceptsIsRefused(ServedStore follower) throws Exception {
         put(follower, "web", Right.ALL);
         make(follower, new UserChange.AddSecret("web", 1, new byte[32], 1)); // Expires after a microsecond.
         make(follower, new UserChange.AddSecret("web", 2, new byte[32], 0));
-        make(follower, new UserChange.RemoveSecret("web", 2));
+        make(follower, new UserChange.RemoveSecret("web", 2, UserChange.Guard.ANY_ADMIN));
 
         assertThat(write(follower, "k", sender("web", 0)).get()).isInstanceOf(Long.class);
-        UserChange put = new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, false);
+        UserChange put = new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
         for (long id : new long[] {1, 2}) {
             Sender lagging = new Sender("web", 0, id);
             assertThat(write(follower, "k", lagging).get()).isEqualTo(StoreException.Kind.UNAUTHENTICATED);
@@ -239,7 +266,7 @@ class ClusterUsersTest {
     void aNodeThatStartsAloneKnowsWhatItLacks() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             put(cluster.node("n1"), "ann", Right.ALL);
-            UserChange closing = new UserChange.Put(User.ANONYMOUS, false, List.of(), UserChange.Put.ALWAYS, true);
+            UserChange closing = new UserChange.Put(User.ANONYMOUS, false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
             UserDecision closed =
                     UserDecision.of(closing, cluster.node("n1").users().known().table(), 0);
             cluster.stopAll();

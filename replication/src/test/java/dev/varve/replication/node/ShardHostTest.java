@@ -343,7 +343,7 @@ class ShardHostTest {
     }
 
     private static UserChange app(Right... rights) {
-        return new UserChange.Put("app", false, List.of(rights), UserChange.Put.ALWAYS, true);
+        return new UserChange.Put("app", false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
     }
 
     @Test

@@ -32,6 +32,7 @@ final class AnswerWriter {
     private static final byte[] UNBUFFERED = ascii("X-Accel-Buffering: no\r\n");
     private static final byte[] CHUNKED = ascii("Transfer-Encoding: chunked\r\n");
     private static final byte[] RETRY_AFTER = ascii("Retry-After: 1\r\n");
+    private static final byte[] ACCEPT_ENCODING = ascii("Accept-Encoding: identity\r\n");
     private static final byte[] AUTHENTICATE =
             ascii("WWW-Authenticate: Basic realm=\"varve\", charset=\"UTF-8\"\r\nWWW-Authenticate: Bearer\r\n");
 
@@ -287,6 +288,9 @@ final class AnswerWriter {
         }
         if (code == ErrorCode.METHOD_NOT_ALLOWED) {
             head.allow(request);
+        }
+        if (code == ErrorCode.UNSUPPORTED_ENCODING) {
+            head.append(ACCEPT_ENCODING);
         }
         if (code == ErrorCode.UNAUTHENTICATED) {
             head.append(AUTHENTICATE);

@@ -31,16 +31,14 @@ final class BackupEndpoints {
     private static final long DOWNLOAD_BYTES = 384 << 10;
 
     static final List<Endpoint> ENDPOINTS = List.of(
-            change(Routes.BACKUP_HOLDS, "POST", BodyRule.NONE, BackupEndpoints::hold)
+            change(Routes.BACKUP_HOLDS, "POST", BodyRule.EMPTY, BackupEndpoints::hold)
                     .only(
                             QueryParameters.SHARD,
                             QueryParameters.STALE,
                             QueryParameters.BYTES_PER_SECOND,
                             QueryParameters.TIMEOUT),
-            change(Routes.BACKUP_HOLD, "PUT", BodyRule.NONE, BackupEndpoints::renew)
-                    .only(QueryParameters.TIMEOUT),
-            change(Routes.BACKUP_HOLD, "DELETE", BodyRule.NONE, BackupEndpoints::release)
-                    .only(QueryParameters.TIMEOUT),
+            change(Routes.BACKUP_HOLD, "PUT", BodyRule.EMPTY, BackupEndpoints::renew),
+            change(Routes.BACKUP_HOLD, "DELETE", BodyRule.EMPTY, BackupEndpoints::release),
             read(Routes.BACKUP_FILE, BackupEndpoints::file).only(QueryParameters.OFFSET, QueryParameters.TIMEOUT),
             read(Routes.BACKUP_LOG, BackupEndpoints::log)
                     .only(
@@ -51,8 +49,7 @@ final class BackupEndpoints {
                             QueryParameters.TIMEOUT),
             Endpoint.read(Routes.BACKUP_STATUS, Permission.MONITOR, OperationKind.OTHER, BackupEndpoints::progress)
                     .only(QueryParameters.NODES, QueryParameters.TIMEOUT),
-            change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report)
-                    .only(QueryParameters.TIMEOUT),
+            change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report),
             Endpoint.task(Routes.BACKUP_STATUS, "DELETE", BackupEndpoints::drop)
                     .only(QueryParameters.REPOSITORY, QueryParameters.TIMEOUT));
 

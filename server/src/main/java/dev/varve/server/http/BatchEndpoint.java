@@ -21,8 +21,7 @@ import java.util.List;
 final class BatchEndpoint {
 
     static final List<Endpoint> ENDPOINTS =
-            List.of(Endpoint.write(Routes.BATCH, "POST", OperationKind.BATCH, BodyRule.OPERATIONS, BatchEndpoint::batch)
-                    .only(DURABILITY, TIMEOUT));
+            List.of(Endpoint.write(Routes.BATCH, "POST", OperationKind.BATCH, BodyRule.OPERATIONS, BatchEndpoint::batch));
 
     private static final Problem UNMET = new Problem(
             ErrorCode.PRECONDITION_FAILED,

@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.protocol.ProblemException;
+import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.SizeLimits;
 import dev.varve.storage.memory.Allocator;
 
@@ -21,6 +22,24 @@ enum BodyRule {
         @Override
         ProblemException tooLarge(long actualBytes, SizeLimits limits) {
             return Limits.uselessBody(DISCARDED_BYTES_MAX);
+        }
+    },
+
+    /** A change takes no body. A short one is read, so that {@link UnknownParameters} can refuse it if it has content. */
+    EMPTY {
+        @Override
+        long bytesMax(SizeLimits limits) {
+            return DISCARDED_BYTES_MAX;
+        }
+
+        @Override
+        long memoryBytes(long bodyBytes) {
+            return bodyBytes;
+        }
+
+        @Override
+        ProblemException tooLarge(long actualBytes, SizeLimits limits) {
+            return Limits.bodyTooLarge(actualBytes, 0, "Send the request without a body");
         }
     },
 
@@ -56,7 +75,29 @@ enum BodyRule {
 
         @Override
         ProblemException tooLarge(long actualBytes, SizeLimits limits) {
-            return Limits.uselessBody(DISCARDED_BYTES_MAX);
+            return Limits.bodyTooLarge(actualBytes, DISCARDED_BYTES_MAX, "Send a shorter document");
+        }
+    },
+
+    /** The body is a user as JSON. */
+    USER {
+        @Override
+        long bytesMax(SizeLimits limits) {
+            return DISCARDED_BYTES_MAX;
+        }
+
+        @Override
+        long memoryBytes(long bodyBytes) {
+            return bodyBytes;
+        }
+
+        @Override
+        ProblemException tooLarge(long actualBytes, SizeLimits limits) {
+            return Limits.bodyTooLarge(
+                    actualBytes,
+                    DISCARDED_BYTES_MAX,
+                    "A user can have " + UserAdmin.RIGHTS_MAX
+                            + " rights at most, within that size. Give one right to a prefix that several keys share");
         }
     },
 

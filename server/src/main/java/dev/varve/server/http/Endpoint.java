@@ -2,6 +2,7 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
+import dev.varve.protocol.QueryParameters;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import java.util.List;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *     that this node knows; false to do without while there is no leader
  * @param evaluatesConditions true if the parser and its handler obey or refuse all {@link Conditions} themselves;
  *     otherwise {@link #parse} does
- * @param query the names of its query parameters; null to ignore unknown ones, as the first routes do
+ * @param query the names of its query parameters; null to ignore unknown ones, which only a read may do
  * @param parser parses the parameters
  */
 record Endpoint(
@@ -75,7 +76,7 @@ record Endpoint(
     /** An endpoint that writes keys. */
     static Endpoint write(String path, String method, OperationKind kind, BodyRule body, Parser parser) {
         return new Endpoint(
-                path, List.of(method), Permission.WRITE, kind, body, Order.PIPELINED, true, true, false, null, parser);
+                path, List.of(method), Permission.WRITE, kind, body, Order.PIPELINED, true, true, false, List.of(QueryParameters.DURABILITY, QueryParameters.TIMEOUT), parser);
     }
 
     /** An endpoint for {@code GET} and {@code HEAD}, which reads something. */
@@ -96,7 +97,7 @@ record Endpoint(
 
     /** An endpoint for a task of an administrator. */
     static Endpoint task(String path, String method, Parser parser) {
-        return task(path, method, BodyRule.NONE, parser);
+        return task(path, method, BodyRule.EMPTY, parser);
     }
 
     /** Does the task of an administrator, which the body describes. */
@@ -116,7 +117,7 @@ record Endpoint(
                 true,
                 true,
                 false,
-                null,
+                List.of(QueryParameters.TIMEOUT),
                 parser);
     }
 

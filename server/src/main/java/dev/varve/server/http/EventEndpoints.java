@@ -31,7 +31,7 @@ final class EventEndpoints {
     static final List<Endpoint> ENDPOINTS = List.of(
             Endpoint.read(Routes.EVENTS, Permission.MONITOR, OperationKind.OTHER, EventEndpoints::list)
                     .only(FROM, TO, KIND, LIMIT, TIMEOUT),
-            Endpoint.task(Routes.RESTORES, "POST", Permission.WRITE, BodyRule.NONE, EventEndpoints::restored)
+            Endpoint.task(Routes.RESTORES, "POST", Permission.WRITE, BodyRule.EMPTY, EventEndpoints::restored)
                     .only(TO, PREFIX, PREFIX64, START, START64, END, END64, TIMEOUT));
 
     /** The memory for one event of an answer, in a few copies. */

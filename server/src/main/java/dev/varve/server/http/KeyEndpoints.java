@@ -35,10 +35,10 @@ final class KeyEndpoints {
             Endpoint.write(Routes.KEY, "PUT", OperationKind.PUT, BodyRule.VALUE, KeyEndpoints::put)
                     .only(KEY, KEY64, TTL, DURABILITY, TIMEOUT)
                     .conditional(),
-            Endpoint.write(Routes.KEY, "DELETE", OperationKind.DELETE, BodyRule.NONE, KeyEndpoints::delete)
+            Endpoint.write(Routes.KEY, "DELETE", OperationKind.DELETE, BodyRule.EMPTY, KeyEndpoints::delete)
                     .only(KEY, KEY64, DURABILITY, TIMEOUT)
                     .conditional(),
-            Endpoint.write(Routes.INCREMENT, "POST", OperationKind.INCREMENT, BodyRule.NONE, KeyEndpoints::increment)
+            Endpoint.write(Routes.INCREMENT, "POST", OperationKind.INCREMENT, BodyRule.EMPTY, KeyEndpoints::increment)
                     .only(KEY, KEY64, BY, DURABILITY, TIMEOUT),
             Endpoint.read(Routes.ITEMS, Permission.READ, OperationKind.RANGE, KeyEndpoints::items)
                     .only(KEY, KEY64, AFTER, LIMIT, REVERSE, GROUPS, CONSISTENCY, TIMEOUT)

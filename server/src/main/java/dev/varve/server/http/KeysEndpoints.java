@@ -67,7 +67,7 @@ final class KeysEndpoints {
                             READABLE_ONLY,
                             CONSISTENCY,
                             TIMEOUT),
-            Endpoint.write(Routes.KEYS, "DELETE", OperationKind.DELETE_RANGE, BodyRule.NONE, KeysEndpoints::delete)
+            Endpoint.write(Routes.KEYS, "DELETE", OperationKind.DELETE_RANGE, BodyRule.EMPTY, KeysEndpoints::delete)
                     .only(PREFIX, PREFIX64, START, START64, END, END64, ALL, DURABILITY, TIMEOUT));
 
     private static final KeyHandler.RangeAnswer COUNT = new KeyHandler.RangeAnswer(AnswerWriter.JSON, CountSource::new);

@@ -83,6 +83,19 @@ final class Limits {
                 "Send the request without a body.");
     }
 
+    /**
+     * Creates the refusal of a body whose limit no option raises.
+     *
+     * @param actualBytes its size, or -1 if it is unknown
+     */
+    static ProblemException bodyTooLarge(long actualBytes, long limitBytes, String remedy) {
+        return new ProblemException(
+                ErrorCode.TOO_LARGE,
+                "The body " + (actualBytes < 0 ? "is too large" : "has " + actualBytes + " bytes")
+                        + ", and the limit of this route is " + limitBytes + " bytes.",
+                remedy + "; nothing was changed.");
+    }
+
     private static ProblemException tooLarge(
             ErrorCode code, String what, long actualBytes, long limitBytes, String option) {
         return new ProblemException(

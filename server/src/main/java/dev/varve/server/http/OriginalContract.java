@@ -1,5 +1,9 @@
 package dev.varve.server.http;
 
+import static dev.varve.protocol.QueryParameters.DURABILITY;
+import static dev.varve.protocol.QueryParameters.KEY;
+import static dev.varve.protocol.QueryParameters.TIMEOUT;
+
 import dev.varve.commands.Write;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
@@ -18,6 +22,7 @@ import java.util.List;
  *
  * <ul>
  *   <li>a delete of a missing key returns 500, not 404;
+ *   <li>a delete discards its body;
  *   <li>the end of a range is inclusive;
  *   <li>a batch is a JSON object of keys and values, so it can only put;
  *   <li>the only supported condition of a write is {@code If-None-Match: *} with {@code /put}.
@@ -27,6 +32,7 @@ final class OriginalContract {
 
     static final List<Endpoint> ENDPOINTS = List.of(
             Endpoint.write(Routes.PUT, "PUT", OperationKind.PUT, BodyRule.VALUE, OriginalContract::put)
+.only(KEY, DURABILITY, TIMEOUT)
                     .conditional(),
             Endpoint.read(Routes.READ, Permission.READ, OperationKind.READ, OriginalContract::read)
                     .conditional(),
@@ -39,6 +45,7 @@ final class OriginalContract {
                             OriginalContract::batchPut)
                     .conditional(),
             Endpoint.write(Routes.DELETE, "DELETE", OperationKind.DELETE, BodyRule.NONE, OriginalContract::delete)
+.only(KEY, DURABILITY, TIMEOUT)
                     .conditional());
 
     private static final WriteAnswer PUT = WriteAnswer.okUnless(new Problem(

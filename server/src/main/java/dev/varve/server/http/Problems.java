@@ -180,7 +180,7 @@ final class Problems {
                 new Problem(
                         ErrorCode.LAST_ADMIN,
                         sentence(failure),
-                        "Give another user the right admin and a secret first, or add force=true; nothing was changed.");
+                        "First add a secret that stays to a user with the right admin, or add force=true; nothing was changed.");
             case TOO_LARGE ->
                 new Problem(
                         ErrorCode.TOO_LARGE,

@@ -102,13 +102,11 @@ record Request(
                             + " the proxy pass on Host with its port.");
         }
         String bodyChanger = head.bodyChanger();
-        if (bodyChanger != null && endpoint.body().keeps()) {
+        if (bodyChanger != null && endpoint.body().keeps() && (head.hasBody() || endpoint.body() != BodyRule.EMPTY)) {
             throw RequestHead.changedBody(bodyChanger);
         }
         QueryParameters query = head.query();
-        if (endpoint.query() != null) {
-            query.requireOnly(endpoint.query());
-        }
+        UnknownParameters.checkQuery(endpoint, query);
         String timeout = query.optionalText(QueryParameters.TIMEOUT);
         long deadlineNanos = nowNanos
                 + (timeout == null

@@ -155,12 +155,12 @@ record RequestHead(
      * @param header the reason, from {@link #bodyChanger(HttpHeaders)}
      */
     static ProblemException changedBody(String header) {
+        boolean isPart = header.equals("Content-Range");
         return new ProblemException(
-                ErrorCode.MALFORMED_REQUEST,
-                "According to the header " + header + ", the body is "
-                        + (header.equals("Content-Range") ? "a part of the value" : "encoded")
+                isPart ? ErrorCode.MALFORMED_REQUEST : ErrorCode.UNSUPPORTED_ENCODING,
+                "According to the header " + header + ", the body is " + (isPart ? "a part of the value" : "encoded")
                         + ", which the server does not support.",
-                "Send the whole value, unencoded and without " + header + "; nothing was changed.");
+                "Send the whole body, unencoded and without " + header + "; nothing was changed.");
     }
 
     /** Creates the refusal of a chunked body that Netty could not decode. */

@@ -432,6 +432,9 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         body = null;
         problemBehindBody = null;
         bodyEnded(understood);
+        if (problem == null && understood.body() == BodyRule.EMPTY) {
+            problem = UnknownParameters.ofBody(Objects.requireNonNull(understood.endpoint()), bytes);
+        }
         if (problem == null) {
             connection.dispatch(understood, bytes);
         } else {

@@ -1,5 +1,9 @@
 package dev.varve.server.http;
 
+import static dev.varve.protocol.QueryParameters.EXPIRES;
+import static dev.varve.protocol.QueryParameters.FORCE;
+import static dev.varve.protocol.QueryParameters.TIMEOUT;
+
 import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.PrefixMistakes;
@@ -31,11 +35,11 @@ final class UserEndpoints {
             Endpoint.read("/v1/users", Permission.ADMIN, OperationKind.OTHER, parameters -> UserEndpoints::list),
             Endpoint.read("/v1/users/{id}", Permission.ADMIN, OperationKind.OTHER, UserEndpoints::get)
                     .conditional(),
-            Endpoint.task("/v1/users/{id}", "PUT", BodyRule.DOCUMENT, UserEndpoints::put)
+            Endpoint.task("/v1/users/{id}", "PUT", BodyRule.USER, UserEndpoints::put).only(FORCE, TIMEOUT)
                     .conditional(),
-            Endpoint.task("/v1/users/{id}", "DELETE", UserEndpoints::remove),
-            Endpoint.task("/v1/users/{id}/secrets", "POST", UserEndpoints::addSecret),
-            Endpoint.task("/v1/users/{id}/secrets/{id}", "DELETE", UserEndpoints::removeSecret),
+            Endpoint.task("/v1/users/{id}", "DELETE", UserEndpoints::remove).only(FORCE, TIMEOUT),
+            Endpoint.task("/v1/users/{id}/secrets", "POST", UserEndpoints::addSecret).only(EXPIRES, TIMEOUT),
+            Endpoint.task("/v1/users/{id}/secrets/{id}", "DELETE", UserEndpoints::removeSecret).only(FORCE, TIMEOUT),
             Endpoint.read("/v1/whoami", Permission.ANY_USER, OperationKind.OTHER, parameters -> UserEndpoints::whoami));
 
     /** As a small request, the list does not wait for the memory of large ones. */
@@ -97,10 +101,10 @@ final class UserEndpoints {
 
     private static Endpoint.Handler put(Parameters parameters) {
         String name = parameters.variable(0);
-        boolean force = parameters.flag("force");
+        boolean force = parameters.flag(FORCE);
         Conditions.Demand demand = parameters.head().conditions().demand(true, false);
         return (connection, request, json) -> {
-            UserJson user = UserJson.parse(json);
+            UserJson user = UserJson.parse(json, name, connection.server().users().secretIds(request.caller(), name));
             // Version 0.4.0 has stored such rights, and they must not prevent other changes of their user.
             for (UserRight added : connection.server().users().added(request.caller(), name, user.rights())) {
                 PrefixMistakes.requireSafe(added.prefix().getBytes(StandardCharsets.UTF_8));
@@ -118,7 +122,7 @@ final class UserEndpoints {
                                     user.disabled(),
                                     user.rights(),
                                     expected(connection, demand),
-                                    force,
+                                    remaining(connection, force),
                                     request.deadlineNanos(),
                                     (now, failure) -> {
                                         changed.set(now);
@@ -139,21 +143,21 @@ final class UserEndpoints {
 
     private static Endpoint.Handler remove(Parameters parameters) {
         String name = parameters.variable(0);
-        boolean force = parameters.flag("force");
+        boolean force = parameters.flag(FORCE);
         return (connection, request, body) -> change(
                 connection,
                 request,
                 callback -> connection
                         .server()
                         .users()
-                        .remove(request.caller(), name, force, request.deadlineNanos(), callback),
+                        .remove(request.caller(), name, remaining(connection, force), request.deadlineNanos(), callback),
                 () -> connection.noContent(request));
     }
 
     private static Endpoint.Handler addSecret(Parameters parameters) {
         String name = parameters.variable(0);
-        String expires = parameters.optionalText("expires");
-        Duration lifetime = expires == null ? null : ParameterText.lifetime("expires", expires);
+        String expires = parameters.optionalText(EXPIRES);
+        Duration lifetime = expires == null ? null : ParameterText.lifetime(EXPIRES, expires);
         return (connection, request, body) -> {
             NewSecret[] secret = new NewSecret[1];
             AtomicReference<@Nullable ServiceException> unconfirmed = new AtomicReference<>();
@@ -185,14 +189,19 @@ final class UserEndpoints {
     private static Endpoint.Handler removeSecret(Parameters parameters) {
         String name = parameters.variable(0);
         String id = parameters.variable(1);
+        boolean force = parameters.flag(FORCE);
         return (connection, request, body) -> change(
                 connection,
                 request,
                 callback -> connection
                         .server()
                         .users()
-                        .removeSecret(request.caller(), name, id, request.deadlineNanos(), callback),
+                        .removeSecret(request.caller(), name, id, remaining(connection, force), request.deadlineNanos(), callback),
                 () -> connection.noContent(request));
+    }
+
+    private static UserAdmin.Remaining remaining(HttpConnection connection, boolean force) {
+        return new UserAdmin.Remaining(force, connection.server().security().requiresSecret());
     }
 
     /** Makes a change, and answers then. */

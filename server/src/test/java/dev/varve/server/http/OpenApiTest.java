@@ -103,7 +103,7 @@ class OpenApiTest {
     void theParametersAreThoseThatARouteTakes() {
         Map<String, Map<?, ?>> operations = operations();
         routes().forEach((name, endpoint) -> {
-            if (endpoint.query() != null) {
+            if (endpoint.query() != null || !name.startsWith("GET ")) {
                 assertThat(queryParameters(Objects.requireNonNull(operations.get(name))))
                         .as(name)
                         .containsExactlyInAnyOrderElementsOf(endpoint.query());

@@ -39,40 +39,6 @@ class RouteHeadersTest {
     private static final String OUTDATED = "\"1-1\"";
     private static final String LONG_AGO = "Thu, 01 Jan 1970 00:00:00 GMT";
 
-    /** The queries of the paths that need one. A route whose query is missing here fails these tests. */
-    private static final Map<String, String> QUERIES = Map.of(
-            "/read", "?key=k",
-            "/put", "?key=k",
-            "/delete", "?key=k",
-            "/range", "?start=a&end=z",
-            "/v1/key", "?key=k",
-            "/v1/keys", "?prefix=k",
-            "/v1/items", "?key=list",
-            "/v1/increment", "?key=k",
-            "/v1/backup/log", "?from=0",
-            "/v1/cluster/members", "?id=n2");
-
-    /** The queries that only one method of a path takes. */
-    private static final Map<String, String> ROUTE_QUERIES = Map.ofEntries(
-            Map.entry("DELETE /v1/backup/status", "?repository=r"),
-            Map.entry("POST /v1/shards/recover", "?shard=1&from=n2"),
-            Map.entry("POST /v1/shards/restore", "?shard=1&from=n2"),
-            Map.entry("POST /v1/shards/merge", "?shard=1&with=2"),
-            Map.entry("POST /v1/shards/move", "?shard=1&to=n2"),
-            Map.entry("PUT /v1/shards/drained", "?id=n2"),
-            Map.entry("DELETE /v1/shards/drained", "?id=n2"),
-            Map.entry("POST /v1/shards/cancel", "?job=1"),
-            Map.entry("PUT /v1/shards/kept", "?prefix=k"),
-            Map.entry("DELETE /v1/shards/kept", "?prefix=k"),
-            Map.entry("POST /v1/admin/events/restores", "?prefix=k&to=2026-01-01T00:00:00Z"),
-            Map.entry("PUT /v1/quotas", "?prefix=k&max_bytes=1000000000"),
-            Map.entry("DELETE /v1/quotas", "?prefix=k"));
-
-    private static final Map<String, String> BODIES = Map.of(
-            "POST /v1/batch", "{\"do\":[{\"put\":{\"key\":\"list\",\"type\":\"list\",\"items\":[\"1\"]}}]}",
-            "POST /batchput", "{\"k\":\"1\"}",
-            "PUT /v1/users/{id}", "{\"rights\":[]}");
-
     private final HttpClient client = HttpClient.newHttpClient();
     private VarveServer server;
 
@@ -131,9 +97,8 @@ class RouteHeadersTest {
         String[] parts = route.split(" ", -1);
         String target = parts[1].equals(Routes.BACKUP_FILE)
                 ? heldFile
-                : parts[1].replace("{id}", "someone")
-                        + QUERIES.getOrDefault(parts[1], ROUTE_QUERIES.getOrDefault(route, ""));
-        String body = BODIES.getOrDefault(route, parts[0].equals("PUT") ? "1" : "");
+                : SampleRequests.target(route);
+        String body = SampleRequests.body(route);
         HttpRequest.Builder request = HttpRequest.newBuilder(
                         URI.create("http://127.0.0.1:" + server.httpAddress().getPort() + target))
                 .method(parts[0], BodyPublishers.ofString(body));

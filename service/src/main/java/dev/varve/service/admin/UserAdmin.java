@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +30,9 @@ import org.jspecify.annotations.Nullable;
  * any thread, with null or the failure; it must not block. Thread-safe.
  */
 public final class UserAdmin {
+
+    /** The largest number of rights of a user. */
+    public static final int RIGHTS_MAX = User.RIGHTS_MAX;
 
     private final ServedStore served;
     private final AuditLog audit;
@@ -45,6 +49,22 @@ public final class UserAdmin {
 
         /** The user was last changed by the write of this revision. */
         record Unchanged(long revision) implements Expected {}
+    }
+
+    /**
+     * Who must be able to administer the cluster after a change.
+     *
+     * @param force true if nobody must
+     * @param requiresSecret true if the caller's port refuses {@code anonymous}, whose rights then do not count
+     */
+    public record Remaining(boolean force, boolean requiresSecret) {
+
+        private UserChange.Guard guard() {
+            if (force) {
+                return UserChange.Guard.NONE;
+            }
+            return requiresSecret ? UserChange.Guard.ADMIN_WITH_SECRET : UserChange.Guard.ANY_ADMIN;
+        }
     }
 
     /** @param random the source of secrets */
@@ -88,6 +108,15 @@ public final class UserAdmin {
         return rights.stream().filter(right -> !present.contains(right)).toList();
     }
 
+    /** Returns the ids of a user's secrets. The user need not exist. */
+    public Set<String> secretIds(Caller caller, String name) {
+        caller.require(Permission.ADMIN);
+        User user = served.users().known().table().get(name);
+        return user == null
+                ? Set.of()
+                : user.secrets().stream().map(secret -> Secret.text(secret.id())).collect(Collectors.toSet());
+    }
+
     /** The user who sends a request. Needs no right. */
     public static UserStatus self(Caller caller) {
         return Statuses.of(caller.user());
@@ -111,7 +140,6 @@ public final class UserAdmin {
     /**
      * Creates a user, or replaces rights and {@code disabled}. The secrets stay.
      *
-     * @param force true to make the change even if nobody could administer the cluster afterwards
      * @param callback receives the user as the change has left it, or the failure
      */
     public void put(
@@ -120,7 +148,7 @@ public final class UserAdmin {
             boolean disabled,
             List<UserRight> rights,
             Expected expected,
-            boolean force,
+            Remaining remaining,
             long deadlineNanos,
             BiConsumer<@Nullable UserStatus, @Nullable ServiceException> callback) {
         long condition = switch (expected) {
@@ -129,7 +157,7 @@ public final class UserAdmin {
             case Expected.Unchanged unchanged -> unchanged.revision();
         };
         UserChange change = new UserChange.Put(
-                name, disabled, rights.stream().map(Statuses::right).toList(), condition, force);
+                name, disabled, rights.stream().map(Statuses::right).toList(), condition, remaining.guard());
         String action = expected instanceof Expected.Absent ? "user-add" : "user-change";
         change(caller, action, change, deadlineNanos, (outcome, failure) -> {
             User user = outcome.user();
@@ -159,14 +187,14 @@ public final class UserAdmin {
         });
     }
 
-    /** Removes a user with all secrets; {@code force} as in {@link #put}. */
+    /** Removes a user with all secrets. */
     public void remove(
             Caller caller,
             String name,
-            boolean force,
+            Remaining remaining,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
-        change(caller, "user-remove", new UserChange.Remove(name, force), deadlineNanos, callback);
+        change(caller, "user-remove", new UserChange.Remove(name, remaining.guard()), deadlineNanos, callback);
     }
 
     /**
@@ -195,8 +223,8 @@ public final class UserAdmin {
 
     /** Removes a secret. */
     public void removeSecret(
-            Caller caller, String name, String id, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
-        change(caller, "secret-remove", new UserChange.RemoveSecret(name, Secret.idOf(id)), deadlineNanos, callback);
+            Caller caller, String name, String id, Remaining remaining, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
+        change(caller, "secret-remove", new UserChange.RemoveSecret(name, Secret.idOf(id), remaining.guard()), deadlineNanos, callback);
     }
 
     private void change(

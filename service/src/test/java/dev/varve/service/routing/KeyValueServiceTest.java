@@ -371,7 +371,7 @@ class KeyValueServiceTest {
     }
 
     private UserOutcome changeUser(String name, Right... rights) {
-        return changeUser(new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, true));
+        return changeUser(new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE));
     }
 
     private UserOutcome changeUser(UserChange change) {
@@ -412,7 +412,7 @@ class KeyValueServiceTest {
 
     @Test
     void aFormerAdministratorIsRefusedByANodeThatLagsBehind() {
-        UserChange.Put admin = new UserChange.Put("ann", false, List.of(Right.ALL), UserChange.Put.ALWAYS, true);
+        UserChange.Put admin = new UserChange.Put("ann", false, List.of(Right.ALL), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
         String secret = Secret.generate(new Random(1));
         changeUser(admin);
         changeUser(new UserChange.AddSecret("ann", Secret.id(secret), Secret.hash(secret), 0));
@@ -450,7 +450,7 @@ class KeyValueServiceTest {
                         false,
                         List.of(),
                         new UserAdmin.Expected.Absent(),
-                        false,
+                        new UserAdmin.Remaining(false, false),
                         Long.MAX_VALUE,
                         (user, failure) -> changed[0] = user);
         assertThat(changed[0]).extracting(UserStatus::name).isEqualTo("ann");

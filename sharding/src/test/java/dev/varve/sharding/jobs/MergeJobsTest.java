@@ -148,7 +148,7 @@ class MergeJobsTest {
         assertThat(list.retired()).map(ShardList.Retired::mergedInto).containsExactly(5, 5, 6, 6);
 
         CompletableFuture<UserOutcome> users = new CompletableFuture<>();
-        UserChange change = new UserChange.Put("app", false, List.of(), UserChange.Put.ALWAYS, true);
+        UserChange change = new UserChange.Put("app", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
         cluster.node("a").users().change(change, new Sender(User.ADMIN_SECRET, 0, 0), soon(), users::complete);
         assertThat(users.join().failure())
                 .as("a change of users does not wait for retired shards")

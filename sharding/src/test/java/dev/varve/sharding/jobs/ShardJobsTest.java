@@ -106,7 +106,7 @@ class ShardJobsTest {
             cluster.start(cluster.names);
             long secret = Secret.idOf("k3v9x0ab");
             List<Right> rights = List.of(new Right(Right.Kind.WRITE, new byte[0]));
-            change(cluster, new UserChange.Put("app", false, rights, UserChange.Put.ALWAYS, true));
+            change(cluster, new UserChange.Put("app", false, rights, UserChange.Put.ALWAYS, UserChange.Guard.NONE));
             Sender app = new Sender(
                     "app", change(cluster, new UserChange.AddSecret("app", secret, new byte[32], 0)), secret);
             assertThat(refusal(cluster.admin("b").enable(3, app, soon())).kind())
