@@ -65,7 +65,8 @@ public record UserJson(boolean disabled, List<UserRight> rights) {
                 }
                 case "name" ->
                     expect(
-                            value == JsonToken.VALUE_STRING && parser.getString().equals(user),
+                            value == JsonToken.VALUE_STRING
+                                    && parser.getString().equals(user),
                             "\"name\" differs from the name in the path, and a user cannot be renamed.");
                 case "secrets" ->
                     expect(

@@ -31,14 +31,16 @@ class JsonBodyTest {
     void aByteOrderMarkNamesTheEncodingAndIsNotPartOfTheText(String name) {
         Charset charset = Charset.forName(name);
         assertThat(batchPut("\uFEFF{\"ü\":\"\uFEFF😀\"}\r\n".getBytes(charset))).containsExactly("ü\uFEFF😀");
-        assertThat(UserJson.parse(("\uFEFF" + USER).getBytes(charset), "ann", Set.of()).rights())
+        assertThat(UserJson.parse(("\uFEFF" + USER).getBytes(charset), "ann", Set.of())
+                        .rights())
                 .containsExactly(new UserRight("read", "ü😀"));
         assertThat(TextEncoding.decode("\uFEFFü".getBytes(charset))).isEqualTo("ü");
     }
 
     @Test
     void utf16WithoutAMarkIsNotGuessed() {
-        assertThatThrownBy(() -> UserJson.parse(USER.getBytes(UTF_16LE), "ann", Set.of())).isInstanceOf(ProblemException.class);
+        assertThatThrownBy(() -> UserJson.parse(USER.getBytes(UTF_16LE), "ann", Set.of()))
+                .isInstanceOf(ProblemException.class);
     }
 
     @Test

@@ -92,7 +92,8 @@ class StatusRecordsTest {
         assertThat(UserStatus.parseAll(UserStatus.toJson(List.of(user, user)))).containsExactly(user, user);
         assertThat(UserStatus.parse(user.toWhoamiJson()))
                 .isEqualTo(new UserStatus("ann", false, rights, List.of(), null, null, 0));
-        assertThat(UserJson.parse(user.settings().toJson().getBytes(UTF_8), user.name(), Set.of())).isEqualTo(new UserJson(true, rights));
+        assertThat(UserJson.parse(user.settings().toJson().getBytes(UTF_8), user.name(), Set.of()))
+                .isEqualTo(new UserJson(true, rights));
     }
 
     @Test

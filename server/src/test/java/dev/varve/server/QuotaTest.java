@@ -319,7 +319,12 @@ class QuotaTest {
         byte[] cut = "@redis-db/1".getBytes(UTF_8);
         client.set("cache:*", MIB, "evict");
         store(new UserChange.OfQuota(new QuotaChange(cut, MIB, WhenFull.EVICT)));
-        store(new UserChange.Put("app", false, List.of(new Right(Right.Kind.READ, cut)), UserChange.Put.ABSENT, UserChange.Guard.ANY_ADMIN));
+        store(new UserChange.Put(
+                "app",
+                false,
+                List.of(new Right(Right.Kind.READ, cut)),
+                UserChange.Put.ABSENT,
+                UserChange.Guard.ANY_ADMIN));
         client.await("cache:*", _ -> true);
         assertThat(client.http("GET /v1/admin/findings").text())
                 .contains("quota-lacks-slash", "Quota 2:", "right-lacks-slash", "User app:")

@@ -322,8 +322,10 @@ class TlsTest {
             String login = "Authorization: Bearer " + secret + "\r\n";
             String removal = "DELETE /v1/users/ann/secrets/" + secret.substring(4, 12);
             assertThat(client.exchange(head(removal, login)).text()).contains("last-admin");
-            assertThat(client.exchange(head("DELETE /v1/users/ann", login)).text()).contains("last-admin");
-            assertThat(client.exchange(head(removal + "?force=true", login)).status()).isEqualTo(204);
+            assertThat(client.exchange(head("DELETE /v1/users/ann", login)).text())
+                    .contains("last-admin");
+            assertThat(client.exchange(head(removal + "?force=true", login)).status())
+                    .isEqualTo(204);
         }
     }
 

@@ -388,7 +388,8 @@ class UsersTest extends SharedServer {
     void theLastSecretOfTheLastAdministratorIsKept() throws IOException {
         assertProblem(call("DELETE", "/v1/users/root/secrets/" + admin.substring(4, 12), admin, ""), 409, "last-admin");
         String second = secret(admin, "root", "");
-        assertThat(call("DELETE", "/v1/users/root/secrets/" + second.substring(4, 12), admin, "").status())
+        assertThat(call("DELETE", "/v1/users/root/secrets/" + second.substring(4, 12), admin, "")
+                        .status())
                 .isEqualTo(204);
     }
 

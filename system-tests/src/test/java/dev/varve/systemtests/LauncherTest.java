@@ -550,7 +550,9 @@ class LauncherTest {
                 "http: 127.0.0.1:0\rmemory : '1GiB'\r",
                 "# before, memory: 2GiB\n{\"http\": \"127.0.0.1:0\", \"memory\": \"1GiB\"}")) {
             Path config = Files.writeString(directory.resolve("varve.yaml"), text);
-            assertThat(heap(Map.of(), "server", "--config", config.toString())).as(text).isEqualTo("-Xmx384m");
+            assertThat(heap(Map.of(), "server", "--config", config.toString()))
+                    .as(text)
+                    .isEqualTo("-Xmx384m");
         }
     }
 

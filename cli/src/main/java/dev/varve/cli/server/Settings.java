@@ -54,7 +54,8 @@ final class Settings {
             Pattern.compile("_SERVICE_HOST$|_SERVICE_PORT(_|$)|_PORT_[0-9]+_(TCP|UDP|SCTP)(_|$)");
 
     /** Copied from a web page or saved by Windows, a path with one of these would name another, new directory. */
-    private static final Pattern STRAY = Pattern.compile("[\\p{Cc}\\u00A0\\u200B\\u202F\\uFEFF]|^[\\u2018\\u201C\\u201E]");
+    private static final Pattern STRAY =
+            Pattern.compile("[\\p{Cc}\\u00A0\\u200B\\u202F\\uFEFF]|^[\\u2018\\u201C\\u201E]");
 
     private static final Pattern NO_BREAK_SPACE = Pattern.compile("^[ \\w-]*:?([\\u00A0\\u202F])", Pattern.MULTILINE);
     private static final Set<String> YAML_NULLS = Set.of("~", "null", "Null", "NULL");
@@ -112,6 +113,10 @@ final class Settings {
             String name = name(option);
             if (!commandLine.hasMatchedOption(option) && !setFromEnvironment(option)) {
                 Setting setting = settings.get(name);
+                if (setting != null && option.type() == Path.class && YAML_NULLS.contains(setting.value)) {
+                    throw new Usage(setting.place + ": " + name + ": " + setting.value + " means no value in YAML."
+                            + " Leave the line out for the default, or give a path such as ./null or ~/.");
+                }
                 if (setting != null) {
                     set(option, setting.value, setting.place + ": " + name);
                 }
@@ -242,8 +247,9 @@ final class Settings {
         // YAML takes such a space as a part of the name, and reports an error only in the next line, if at all.
         Matcher space = NO_BREAK_SPACE.matcher(text);
         if (space.find()) {
-            throw new Usage(file + ", line " + text.substring(0, space.end()).lines().count() + ": replace "
-                    + character(space.group(1)) + " by a space.");
+            throw new Usage(
+                    file + ", line " + text.substring(0, space.end()).lines().count() + ": replace "
+                            + character(space.group(1)) + " by a space.");
         }
         try {
             LoadSettings settings =
@@ -277,10 +283,6 @@ final class Settings {
 
     private static String scalar(String place, Node node) {
         if (node instanceof ScalarNode scalar && !scalar.getValue().isEmpty()) {
-            if (scalar.isPlain() && YAML_NULLS.contains(scalar.getValue())) {
-                throw new Usage(place + ": " + scalar.getValue() + " means no value in YAML. Leave the line out for the"
-                        + " default, or put the value in quotation marks.");
-            }
             return scalar.getValue();
         }
         throw new Usage(place + ": expected one value.");

@@ -116,7 +116,9 @@ abstract sealed class UserTask implements Callable<Integer> {
     /** A change that may leave no administrator. */
     abstract static sealed class Change extends OfOne {
 
-        @Option(names = "--force", description = "Make the change even if no user with the right 'admin' and a secret is left.")
+        @Option(
+                names = "--force",
+                description = "Make the change even if no user with the right 'admin' and a secret is left.")
         private boolean force;
 
         private Change(Console console) {
@@ -128,9 +130,7 @@ abstract sealed class UserTask implements Callable<Integer> {
         }
 
         final String target(String path) {
-            return new RequestTarget(path)
-                    .with("force", force ? "true" : null)
-                    .text();
+            return new RequestTarget(path).with("force", force ? "true" : null).text();
         }
     }
 

@@ -244,7 +244,7 @@ class SettingsTest {
                 .hasMessageContaining(error));
         assertThatThrownBy(() -> fill(Map.of("VARVE_DATA", "/data\r")))
                 .hasMessageContainingAll("VARVE_DATA", "CARRIAGE RETURN");
-        assertThat(fillFrom("node-id: \"null\" # 1\u00A0GiB\n").nodeId).isEqualTo("null");
+        assertThat(fillFrom("node-id: a # 1\u00A0GiB\n").nodeId).isEqualTo("a");
     }
 
     @Test

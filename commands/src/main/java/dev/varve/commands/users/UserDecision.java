@@ -1,9 +1,9 @@
 package dev.varve.commands.users;
 
-import dev.varve.commands.users.UserChange.Guard;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.quotas.QuotaChange;
+import dev.varve.commands.users.UserChange.Guard;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;

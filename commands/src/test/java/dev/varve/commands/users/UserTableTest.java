@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.users.UserChange.Guard;
 import dev.varve.storage.KeyRange;
 import java.lang.management.ManagementFactory;
-import dev.varve.commands.users.UserChange.Guard;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -60,9 +60,12 @@ class UserTableTest {
         assertThat(refusal(removal, closed, ann, new User("bob", true, List.of(Right.ALL), others, 1)))
                 .as("beside a disabled administrator")
                 .isEqualTo(UserDecision.Refusal.LAST_ADMIN);
-        assertThat(refusal(removal, closed, ann, new User("bob", false, List.of(Right.ALL), others, 1))).isNull();
-        assertThat(refusal(new UserChange.RemoveSecret("ann", expired.id(), Guard.ANY_ADMIN), closed, ann)).isNull();
-        assertThat(refusal(new UserChange.RemoveSecret("ann", valid.id(), Guard.NONE), closed, ann)).isNull();
+        assertThat(refusal(removal, closed, ann, new User("bob", false, List.of(Right.ALL), others, 1)))
+                .isNull();
+        assertThat(refusal(new UserChange.RemoveSecret("ann", expired.id(), Guard.ANY_ADMIN), closed, ann))
+                .isNull();
+        assertThat(refusal(new UserChange.RemoveSecret("ann", valid.id(), Guard.NONE), closed, ann))
+                .isNull();
     }
 
     @Test
@@ -194,7 +197,8 @@ class UserTableTest {
                 .mapToObj(i -> user("u" + i))
                 .toList();
         UserTable full = new UserTable(1, many);
-        UserChange.Put put = new UserChange.Put("one-more", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
+        UserChange.Put put =
+                new UserChange.Put("one-more", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
         assertThat(UserDecision.of(put, full, NOW).refusal()).isEqualTo(UserDecision.Refusal.INVALID);
         assertThat(UserDecision.of(put, new UserTable(1, many.subList(1, many.size())), NOW)
                         .refusal())

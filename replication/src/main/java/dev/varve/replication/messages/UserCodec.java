@@ -49,7 +49,8 @@ public final class UserCodec {
                 out.u8(put.guard() == Guard.NONE ? 1 : 0).u16(put.rights().size());
                 put.rights().forEach(right -> out.u8(right.kind().number()).shortBytes(right.prefix()));
             }
-            case UserChange.Remove remove -> out.u8(REMOVE).text(remove.name()).u8(remove.guard() == Guard.NONE ? 1 : 0);
+            case UserChange.Remove remove ->
+                out.u8(REMOVE).text(remove.name()).u8(remove.guard() == Guard.NONE ? 1 : 0);
             case UserChange.AddSecret add ->
                 out.u8(ADD_SECRET)
                         .text(add.name())
@@ -105,7 +106,8 @@ public final class UserCodec {
 
     private static UserChange with(UserChange change, Guard guard) {
         return switch (change) {
-            case UserChange.Put put -> new UserChange.Put(put.name(), put.disabled(), put.rights(), put.condition(), guard);
+            case UserChange.Put put ->
+                new UserChange.Put(put.name(), put.disabled(), put.rights(), put.condition(), guard);
             case UserChange.Remove remove -> new UserChange.Remove(remove.name(), guard);
             case UserChange.RemoveSecret remove -> new UserChange.RemoveSecret(remove.name(), remove.id(), guard);
             default -> change;

@@ -77,7 +77,8 @@ final class ClusterSecret {
         }
         List<String> given = Stream.of(secrets).map(String::strip).toList();
         Stream<String> others = given.stream().flatMap(ClusterSecret::spellings).filter(each -> !given.contains(each));
-        return Stream.concat(given.stream().map(ClusterSecret::of), others.distinct().map(ClusterSecret::new))
+        return Stream.concat(
+                        given.stream().map(ClusterSecret::of), others.distinct().map(ClusterSecret::new))
                 .toList();
     }
 

@@ -48,7 +48,10 @@ class CallBytesTest {
         request("level of a shard", LevelRequests.CALL, new LevelRequests.Request(9, true));
         answer("level raised", LevelRequests.CALL, new Outcome.Committed(0));
         request("question for the level", LevelRaising.STATUS, Empty.EMPTY);
-        request("users", ClusterUsers.CALL, new UserCodec.Forwarded(SENDER, new UserChange.Remove("v", UserChange.Guard.NONE)));
+        request(
+                "users",
+                ClusterUsers.CALL,
+                new UserCodec.Forwarded(SENDER, new UserChange.Remove("v", UserChange.Guard.NONE)));
         answer("users changed", ClusterUsers.CALL, UserOutcome.changed(5, null));
         failure("users failed", ClusterUsers.CALL, "no");
         request("time", TimeRounds.CALL, Empty.EMPTY);

@@ -26,7 +26,6 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -72,8 +71,7 @@ class ClusterDiscoveryTest {
                 ClusterOptions.CATCH_UP_BYTES_PER_SECOND_DEFAULT,
                 false,
                 false);
-        return new ClusterDiscovery(
-                options, addresses, TransportSecurity.none(), Ticker.system(), stopped, onWaiting);
+        return new ClusterDiscovery(options, addresses, TransportSecurity.none(), Ticker.system(), stopped, onWaiting);
     }
 
     private void listen(String... nodes) throws IOException {
@@ -247,10 +245,15 @@ class ClusterDiscoveryTest {
         Map<String, InetSocketAddress> onlyC = Map.of("c", Objects.requireNonNull(peers.get("c")));
         BlockingQueue<String> messages = new LinkedBlockingQueue<>();
         AtomicBoolean stopped = new AtomicBoolean();
-        try (ClusterDiscovery voter = search("c", false, stopped::get, new PeerAddressBook(Map.of("b", Objects.requireNonNull(peers.get("b")))));
+        try (ClusterDiscovery voter = search(
+                        "c",
+                        false,
+                        stopped::get,
+                        new PeerAddressBook(Map.of("b", Objects.requireNonNull(peers.get("b")))));
                 ClusterDiscovery second = search("b", true, stopped::get, new PeerAddressBook(onlyC), messages::add)) {
             var _ = decide(voter);
-            try (var _ = waiting("b"); ClusterDiscovery first = search("a", true, stopped::get, new PeerAddressBook(onlyC))) {
+            try (var _ = waiting("b");
+                    ClusterDiscovery first = search("a", true, stopped::get, new PeerAddressBook(onlyC))) {
                 assertThat(decide(first).get(60, TimeUnit.SECONDS).votesForItself())
                         .isTrue();
             }
@@ -392,7 +395,8 @@ class ClusterDiscoveryTest {
         ByName nodes = new ByName();
         nodes.records.put("a", List.of("a"));
         try (ClusterDiscovery founder = nodes.search("a", 1, () -> false, words -> {})) {
-            assertThat(decide(founder).get(60, TimeUnit.SECONDS).votesForItself()).isTrue();
+            assertThat(decide(founder).get(60, TimeUnit.SECONDS).votesForItself())
+                    .isTrue();
         }
     }
 

@@ -33,10 +33,10 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.InstantSource;
 import java.util.List;
-import java.util.TreeMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -185,7 +185,8 @@ class ClusterUsersTest {
             // An older node sends no user, which stands for anonymous.
             assertThat(write(follower, "k", User.ANONYMOUS).get()).isEqualTo(StoreException.Kind.NOT_ALLOWED);
             assertThat(write(follower, "k", User.ADMIN_SECRET).get()).isInstanceOf(Long.class);
-            UserChange put = new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
+            UserChange put =
+                    new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
             assertThat(change(follower, put, sender("app", 0)).failure())
                     .extracting(StoreException::kind)
                     .isEqualTo(StoreException.Kind.NOT_ALLOWED);
@@ -266,7 +267,8 @@ class ClusterUsersTest {
     void aNodeThatStartsAloneKnowsWhatItLacks() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             put(cluster.node("n1"), "ann", Right.ALL);
-            UserChange closing = new UserChange.Put(User.ANONYMOUS, false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
+            UserChange closing =
+                    new UserChange.Put(User.ANONYMOUS, false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
             UserDecision closed =
                     UserDecision.of(closing, cluster.node("n1").users().known().table(), 0);
             cluster.stopAll();

@@ -112,20 +112,22 @@ class TransportSecurityTest {
         Hello hello = new Hello("", "a", "b");
         assertThat(secret(lines).secret())
                 .extracting(each -> each.proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello))
-                .isEqualTo(
-                        new ClusterSecret(lines).proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello));
+                .isEqualTo(new ClusterSecret(lines).proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello));
         assertThat(call(secret(SECRET), secret(lines))).contains("different cluster secret");
     }
 
     @Test
     void aByteOrderMarkAndLineEndsDoNotMakeAnotherSecret() throws Exception {
+        assertThat(call(secret("\uFEFF" + ANOTHER), secret("\uFEFF" + SECRET))).contains("different cluster secret");
+
         String lines = SECRET + "\n" + ANOTHER;
-        for (String saved : List.of("\uFEFF" + lines, lines.replace("\n", "\r\n"), "\uFEFF" + lines.replace("\n", "\r\n"))) {
+        for (String saved :
+                List.of("\uFEFF" + lines, lines.replace("\n", "\r\n"), "\uFEFF" + lines.replace("\n", "\r\n"))) {
             assertThat(call(secret(saved), secret(lines))).isNull();
             assertThat(call(secret(lines), secret(saved))).isNull();
         }
-        assertThat(call(secret("\uFEFF" + ANOTHER), secret(SECRET + "\nalso-accept: " + ANOTHER))).isNull();
-        assertThat(call(secret("\uFEFF" + ANOTHER), secret("\uFEFF" + SECRET))).contains("different cluster secret");
+        assertThat(call(secret("\uFEFF" + ANOTHER), secret(SECRET + "\nalso-accept: " + ANOTHER)))
+                .isNull();
     }
 
     /** Version 0.6.0 takes the mark as a part of its key, and a cluster may run with it on all nodes. */

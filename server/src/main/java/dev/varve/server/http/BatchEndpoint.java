@@ -1,8 +1,5 @@
 package dev.varve.server.http;
 
-import static dev.varve.protocol.QueryParameters.DURABILITY;
-import static dev.varve.protocol.QueryParameters.TIMEOUT;
-
 import dev.varve.commands.Write;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.ErrorCode;
@@ -20,8 +17,8 @@ import java.util.List;
 /** The route below {@code /v1} for several changes that take effect together, if all conditions hold. */
 final class BatchEndpoint {
 
-    static final List<Endpoint> ENDPOINTS =
-            List.of(Endpoint.write(Routes.BATCH, "POST", OperationKind.BATCH, BodyRule.OPERATIONS, BatchEndpoint::batch));
+    static final List<Endpoint> ENDPOINTS = List.of(
+            Endpoint.write(Routes.BATCH, "POST", OperationKind.BATCH, BodyRule.OPERATIONS, BatchEndpoint::batch));
 
     private static final Problem UNMET = new Problem(
             ErrorCode.PRECONDITION_FAILED,

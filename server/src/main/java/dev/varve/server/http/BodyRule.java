@@ -1,8 +1,8 @@
 package dev.varve.server.http;
 
 import dev.varve.protocol.ProblemException;
-import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.SizeLimits;
+import dev.varve.service.admin.UserAdmin;
 import dev.varve.storage.memory.Allocator;
 
 /** Whether and how a request's body is read, its maximum size, and the memory that it needs. */
@@ -25,7 +25,7 @@ enum BodyRule {
         }
     },
 
-    /** A change takes no body. A short one is read, so that {@link UnknownParameters} can refuse it if it has content. */
+    /** A change takes no body. A short one is read, so that {@link UnknownParameters} can refuse its content. */
     EMPTY {
         @Override
         long bytesMax(SizeLimits limits) {

@@ -20,10 +20,13 @@ final class ClusterEndpoints {
     static final List<Endpoint> ENDPOINTS = List.of(
             Endpoint.read(
                     Routes.CLUSTER, Permission.MONITOR, OperationKind.OTHER, parameters -> ClusterEndpoints::cluster),
-            Endpoint.task(Routes.MEMBERS, "POST", ClusterEndpoints::add).only(QueryParameters.ID, QueryParameters.LEARNER, QueryParameters.TIMEOUT),
-            Endpoint.task(Routes.MEMBERS, "DELETE", ClusterEndpoints::remove).only(QueryParameters.ID, QueryParameters.TIMEOUT),
+            Endpoint.task(Routes.MEMBERS, "POST", ClusterEndpoints::add)
+                    .only(QueryParameters.ID, QueryParameters.LEARNER, QueryParameters.TIMEOUT),
+            Endpoint.task(Routes.MEMBERS, "DELETE", ClusterEndpoints::remove)
+                    .only(QueryParameters.ID, QueryParameters.TIMEOUT),
             Endpoint.task(Routes.PROMOTE, "POST", ClusterEndpoints::promote),
-            Endpoint.task(Routes.TRANSFER_LEADERSHIP, "POST", ClusterEndpoints::transfer).only(QueryParameters.TO, QueryParameters.TIMEOUT),
+            Endpoint.task(Routes.TRANSFER_LEADERSHIP, "POST", ClusterEndpoints::transfer)
+                    .only(QueryParameters.TO, QueryParameters.TIMEOUT),
             Endpoint.task(Routes.COMPARE, "POST", parameters -> ClusterEndpoints::compare),
             Endpoint.read(
                     Routes.DIGESTS, Permission.MONITOR, OperationKind.OTHER, parameters -> ClusterEndpoints::digests),

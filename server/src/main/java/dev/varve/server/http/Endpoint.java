@@ -76,7 +76,17 @@ record Endpoint(
     /** An endpoint that writes keys. */
     static Endpoint write(String path, String method, OperationKind kind, BodyRule body, Parser parser) {
         return new Endpoint(
-                path, List.of(method), Permission.WRITE, kind, body, Order.PIPELINED, true, true, false, List.of(QueryParameters.DURABILITY, QueryParameters.TIMEOUT), parser);
+                path,
+                List.of(method),
+                Permission.WRITE,
+                kind,
+                body,
+                Order.PIPELINED,
+                true,
+                true,
+                false,
+                List.of(QueryParameters.DURABILITY, QueryParameters.TIMEOUT),
+                parser);
     }
 
     /** An endpoint for {@code GET} and {@code HEAD}, which reads something. */

@@ -32,7 +32,7 @@ final class OriginalContract {
 
     static final List<Endpoint> ENDPOINTS = List.of(
             Endpoint.write(Routes.PUT, "PUT", OperationKind.PUT, BodyRule.VALUE, OriginalContract::put)
-.only(KEY, DURABILITY, TIMEOUT)
+                    .only(KEY, DURABILITY, TIMEOUT)
                     .conditional(),
             Endpoint.read(Routes.READ, Permission.READ, OperationKind.READ, OriginalContract::read)
                     .conditional(),
@@ -45,7 +45,7 @@ final class OriginalContract {
                             OriginalContract::batchPut)
                     .conditional(),
             Endpoint.write(Routes.DELETE, "DELETE", OperationKind.DELETE, BodyRule.NONE, OriginalContract::delete)
-.only(KEY, DURABILITY, TIMEOUT)
+                    .only(KEY, DURABILITY, TIMEOUT)
                     .conditional());
 
     private static final WriteAnswer PUT = WriteAnswer.okUnless(new Problem(

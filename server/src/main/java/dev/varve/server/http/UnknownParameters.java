@@ -36,11 +36,11 @@ final class UnknownParameters {
             throw new ProblemException(
                     ErrorCode.UNKNOWN_PARAMETER,
                     "This route has no query parameter \"" + ParameterText.shown(name) + "\".",
-                    hint(endpoint, known, name) + " " + list(known) + " Nothing was changed.");
+                    list(known) + " " + hint(endpoint, known, name) + " Nothing was changed.");
         }
     }
 
-    /** Returns the refusal of a body for an endpoint that takes {@linkplain BodyRule#EMPTY none}; null if it is empty. */
+    /** Returns the refusal of a body that the rule {@link BodyRule#EMPTY} has read; null if it is empty. */
     static @Nullable Problem ofBody(Endpoint endpoint, byte[] body) {
         if (body.length == 0 || EMPTY_BODIES.contains(new String(body, StandardCharsets.ISO_8859_1).strip())) {
             return null;
@@ -48,24 +48,27 @@ final class UnknownParameters {
         return new Problem(
                 ErrorCode.MALFORMED_BODY,
                 "This route takes no body, but the request has one of " + body.length + " bytes.",
-                "Give parameters in the query. " + list(Objects.requireNonNull(endpoint.query()))
-                        + " Nothing was changed.");
+                list(Objects.requireNonNull(endpoint.query())) + " Give them in the query. Nothing was changed.");
     }
 
     private static String list(List<String> known) {
-        return "The parameters of this route are " + String.join(", ", known) + ".";
+        return "Its parameters are " + String.join(", ", known) + ".";
     }
 
     private static String hint(Endpoint endpoint, List<String> known, String name) {
         String hint = switch (name) {
-            case "value", "value64" -> endpoint.body() == BodyRule.VALUE ? "Send the value as the body, as curl -d VALUE does." : null;
+            case "value", "value64" ->
+                endpoint.body() == BodyRule.VALUE ? "Send the value as the body, as curl -d VALUE does." : null;
             case QueryParameters.TTL, QueryParameters.EXPIRES -> expiryHint(endpoint, known);
-            case QueryParameters.KEY64 -> known.contains(QueryParameters.KEY) ? "Only the routes below /v1 take a key in base64." : null;
+            case QueryParameters.KEY64 ->
+                known.contains(QueryParameters.KEY) ? "Only the routes below /v1 take a key in base64." : null;
             case QueryParameters.PREFIX, QueryParameters.START, QueryParameters.END ->
-                endpoint.kind() == OperationKind.DELETE ? "DELETE " + Routes.KEYS + " deletes a prefix or a range." : null;
+                endpoint.kind() == OperationKind.DELETE
+                        ? "DELETE " + Routes.KEYS + " deletes a prefix or a range."
+                        : null;
             default -> null;
         };
-        return hint != null ? hint : "If it is a part of a key or of another value, write the & before it as %26.";
+        return hint != null ? hint : "Write a literal & in a key or another value as %26.";
     }
 
     private static @Nullable String expiryHint(Endpoint endpoint, List<String> known) {

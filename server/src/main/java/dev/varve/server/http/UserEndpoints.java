@@ -35,11 +35,14 @@ final class UserEndpoints {
             Endpoint.read("/v1/users", Permission.ADMIN, OperationKind.OTHER, parameters -> UserEndpoints::list),
             Endpoint.read("/v1/users/{id}", Permission.ADMIN, OperationKind.OTHER, UserEndpoints::get)
                     .conditional(),
-            Endpoint.task("/v1/users/{id}", "PUT", BodyRule.USER, UserEndpoints::put).only(FORCE, TIMEOUT)
+            Endpoint.task("/v1/users/{id}", "PUT", BodyRule.USER, UserEndpoints::put)
+                    .only(FORCE, TIMEOUT)
                     .conditional(),
             Endpoint.task("/v1/users/{id}", "DELETE", UserEndpoints::remove).only(FORCE, TIMEOUT),
-            Endpoint.task("/v1/users/{id}/secrets", "POST", UserEndpoints::addSecret).only(EXPIRES, TIMEOUT),
-            Endpoint.task("/v1/users/{id}/secrets/{id}", "DELETE", UserEndpoints::removeSecret).only(FORCE, TIMEOUT),
+            Endpoint.task("/v1/users/{id}/secrets", "POST", UserEndpoints::addSecret)
+                    .only(EXPIRES, TIMEOUT),
+            Endpoint.task("/v1/users/{id}/secrets/{id}", "DELETE", UserEndpoints::removeSecret)
+                    .only(FORCE, TIMEOUT),
             Endpoint.read("/v1/whoami", Permission.ANY_USER, OperationKind.OTHER, parameters -> UserEndpoints::whoami));
 
     /** As a small request, the list does not wait for the memory of large ones. */
@@ -104,7 +107,8 @@ final class UserEndpoints {
         boolean force = parameters.flag(FORCE);
         Conditions.Demand demand = parameters.head().conditions().demand(true, false);
         return (connection, request, json) -> {
-            UserJson user = UserJson.parse(json, name, connection.server().users().secretIds(request.caller(), name));
+            UserJson user =
+                    UserJson.parse(json, name, connection.server().users().secretIds(request.caller(), name));
             // Version 0.4.0 has stored such rights, and they must not prevent other changes of their user.
             for (UserRight added : connection.server().users().added(request.caller(), name, user.rights())) {
                 PrefixMistakes.requireSafe(added.prefix().getBytes(StandardCharsets.UTF_8));
@@ -150,7 +154,12 @@ final class UserEndpoints {
                 callback -> connection
                         .server()
                         .users()
-                        .remove(request.caller(), name, remaining(connection, force), request.deadlineNanos(), callback),
+                        .remove(
+                                request.caller(),
+                                name,
+                                remaining(connection, force),
+                                request.deadlineNanos(),
+                                callback),
                 () -> connection.noContent(request));
     }
 
@@ -196,7 +205,13 @@ final class UserEndpoints {
                 callback -> connection
                         .server()
                         .users()
-                        .removeSecret(request.caller(), name, id, remaining(connection, force), request.deadlineNanos(), callback),
+                        .removeSecret(
+                                request.caller(),
+                                name,
+                                id,
+                                remaining(connection, force),
+                                request.deadlineNanos(),
+                                callback),
                 () -> connection.noContent(request));
     }
 

@@ -21,7 +21,7 @@ public final class Port {
     private static final long ACCEPT_MILLIS_AT_THE_END = 20;
     private static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(64 << 10, 128 << 10);
 
-    /** The silence before the first probe, as Redis has it. The connection ends after as long again without an answer. */
+    /** The silence before the first probe, as in Redis. Unanswered probes end the connection after as long again. */
     private static final int KEEPALIVE_SECONDS = 300;
 
     private static final int KEEPALIVE_PROBES = 3;
@@ -65,7 +65,9 @@ public final class Port {
                 // Clients wait in silence for hours. The probes drop one whose machine has vanished.
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
                 .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE), KEEPALIVE_SECONDS)
-                .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL), KEEPALIVE_SECONDS / KEEPALIVE_PROBES)
+                .childOption(
+                        NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL),
+                        KEEPALIVE_SECONDS / KEEPALIVE_PROBES)
                 .childOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT), KEEPALIVE_PROBES)
                 // A client may close its side after the last request, and still wait for the answer.
                 .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)

@@ -10,7 +10,6 @@ import dev.varve.server.net.PortSecurity;
 import dev.varve.server.net.Services;
 import dev.varve.service.AccessControl;
 import dev.varve.service.SizeLimits;
-import io.netty.channel.ChannelOption;
 import io.netty.channel.socket.SocketChannel;
 import java.net.InetSocketAddress;
 import java.time.InstantSource;

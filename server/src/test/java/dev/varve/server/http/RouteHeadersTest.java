@@ -16,7 +16,6 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -95,9 +94,7 @@ class RouteHeadersTest {
 
     private Answer send(String route, String... headers) throws Exception {
         String[] parts = route.split(" ", -1);
-        String target = parts[1].equals(Routes.BACKUP_FILE)
-                ? heldFile
-                : SampleRequests.target(route);
+        String target = parts[1].equals(Routes.BACKUP_FILE) ? heldFile : SampleRequests.target(route);
         String body = SampleRequests.body(route);
         HttpRequest.Builder request = HttpRequest.newBuilder(
                         URI.create("http://127.0.0.1:" + server.httpAddress().getPort() + target))

@@ -20,6 +20,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -32,6 +33,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * No route that changes something ignores a part of its request. The routes come from the server's table, so a new
  * route is tested too.
  */
+@Tag("proof")
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RouteParametersTest {
@@ -104,7 +106,8 @@ class RouteParametersTest {
 
     /** Keys, users and quotas are rows of the store. Backups are in memory. */
     private List<Object> state() throws Exception {
-        return List.of(server.store().revision(), send("GET", Routes.BACKUP_STATUS, "").body());
+        return List.of(
+                server.store().revision(), send("GET", Routes.BACKUP_STATUS, "").body());
     }
 
     @ParameterizedTest
@@ -155,7 +158,7 @@ class RouteParametersTest {
         PUT    | /put?key=k&ttl=1s                | PUT /v1/key?key=KEY&ttl=30s
         PUT    | /v1/key?key=k&expires=1s         | ttl=30s
         POST   | /batchput?ttl=1s                 | POST /v1/batch
-        DELETE | /delete?key=k&D                  | write the & before it as %26
+        DELETE | /delete?key=k&D                  | & in a key or another value as %26
         DELETE | /delete?prefix=k                 | DELETE /v1/keys
         POST   | /v1/users/someone/secrets?ttl=1s | expires=90d
         """)
@@ -170,7 +173,8 @@ class RouteParametersTest {
 
     @Test
     void aUserMayBeSentBackButNotWithAnotherNameOrOtherSecrets() throws Exception {
-        String user = send("GET", "/v1/users", "").body().replaceFirst("(?s).*(\\{\"name\":\"someone\".*})]}\\s*", "$1");
+        String user =
+                send("GET", "/v1/users", "").body().replaceFirst("(?s).*(\\{\"name\":\"someone\".*})]}\\s*", "$1");
         assertThat(send("PUT", USER, user).statusCode()).as(user).isEqualTo(200);
 
         assertThat(refused(400, "PUT", USER, user.replace("someone", "other"))).contains("cannot be renamed");

@@ -114,7 +114,9 @@ public final class UserAdmin {
         User user = served.users().known().table().get(name);
         return user == null
                 ? Set.of()
-                : user.secrets().stream().map(secret -> Secret.text(secret.id())).collect(Collectors.toSet());
+                : user.secrets().stream()
+                        .map(secret -> Secret.text(secret.id()))
+                        .collect(Collectors.toSet());
     }
 
     /** The user who sends a request. Needs no right. */
@@ -223,8 +225,18 @@ public final class UserAdmin {
 
     /** Removes a secret. */
     public void removeSecret(
-            Caller caller, String name, String id, Remaining remaining, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
-        change(caller, "secret-remove", new UserChange.RemoveSecret(name, Secret.idOf(id), remaining.guard()), deadlineNanos, callback);
+            Caller caller,
+            String name,
+            String id,
+            Remaining remaining,
+            long deadlineNanos,
+            Consumer<@Nullable ServiceException> callback) {
+        change(
+                caller,
+                "secret-remove",
+                new UserChange.RemoveSecret(name, Secret.idOf(id), remaining.guard()),
+                deadlineNanos,
+                callback);
     }
 
     private void change(

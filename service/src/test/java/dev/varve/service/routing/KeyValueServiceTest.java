@@ -371,7 +371,8 @@ class KeyValueServiceTest {
     }
 
     private UserOutcome changeUser(String name, Right... rights) {
-        return changeUser(new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE));
+        return changeUser(
+                new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE));
     }
 
     private UserOutcome changeUser(UserChange change) {
@@ -412,7 +413,8 @@ class KeyValueServiceTest {
 
     @Test
     void aFormerAdministratorIsRefusedByANodeThatLagsBehind() {
-        UserChange.Put admin = new UserChange.Put("ann", false, List.of(Right.ALL), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
+        UserChange.Put admin =
+                new UserChange.Put("ann", false, List.of(Right.ALL), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
         String secret = Secret.generate(new Random(1));
         changeUser(admin);
         changeUser(new UserChange.AddSecret("ann", Secret.id(secret), Secret.hash(secret), 0));

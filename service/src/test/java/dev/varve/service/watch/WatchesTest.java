@@ -195,7 +195,11 @@ class WatchesTest {
 
             CompletableFuture<UserOutcome> changed = new CompletableFuture<>();
             UserChange narrow = new UserChange.Put(
-                    User.ANONYMOUS, false, List.of(Right.of(Right.Kind.MONITOR)), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
+                    User.ANONYMOUS,
+                    false,
+                    List.of(Right.of(Right.Kind.MONITOR)),
+                    UserChange.Put.ALWAYS,
+                    UserChange.Guard.NONE);
             served.users().change(narrow, Sender.ANONYMOUS, Long.MAX_VALUE, changed::complete);
             assertThat(changed.join().revision()).isPositive();
             store.put(key, key);
