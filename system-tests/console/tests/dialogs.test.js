@@ -54,7 +54,7 @@ async function checkDialog(page, slow, name) {
   assert.ok(await shownDialog(page).locator('.end > :first-child').isDisabled(), `Cancel of ${name}`);
   await page.keyboard.press('Enter');
   await tryToLeave(page, WAITING);
-  await page.locator('#toast').evaluate((toast) => toast.replaceChildren());
+  assert.equal(await page.locator('#toast').textContent(), '');
   const success = { json: { number: 7, secret: SECRET, members: [] } };
   await request.fulfill(success);
   if (name === 'Add user') await (await slow.next()).fulfill(success);
@@ -164,6 +164,25 @@ test('the command that undoes a delete is shown also after the user has left the
 
   await shownDialog(page).getByText(/varve restore .* before:/).waitFor();
   assert.equal(await server.get('tmp/a'), null);
+});
+
+test('a result waits in a hidden tab', async ({ server, open }) => {
+  await server.put('city', 'Turku');
+  const page = await open('#/keys?key=city');
+  const dialog = await openDialog(page, 'Delete');
+  await page.clock.install();
+  const hide = (value) => page.evaluate((hidden) => {
+    Object.defineProperty(document, 'hidden', { value: hidden, configurable: true });
+    document.dispatchEvent(new Event('visibilitychange'));
+  }, value);
+  await hide(true);
+  await submit(dialog, 'Delete');
+
+  await page.clock.runFor(60_000);
+  assert.equal(await page.locator('#toast').textContent(), 'The key is deleted.');
+  await hide(false);
+  await page.clock.runFor(60_000);
+  assert.equal(await page.locator('#toast').textContent(), '');
 });
 
 test('Escape and Back close a dialog that has sent nothing', async ({ open }) => {

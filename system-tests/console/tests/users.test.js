@@ -79,6 +79,9 @@ test.cluster('Users keeps the last administrator, and names its right to others'
   await dialog.getByText('You are this user.').waitFor();
   await press(dialog, 'Remove');
   await dialog.getByText('Nothing was changed. Give another user the right admin and a secret first.').waitFor();
+  await submit(dialog, 'Cancel');
+  await press(await openDialog(page, 'Remove'), 'Remove');
+  await dialog.getByText('Nothing was changed. Create a new secret first.').waitFor();
   assert.equal(await whoami(server, server.secret), 200);
 
   const other = await open('#/users', { secret: await server.addUser('app', [{ monitor: true }]) });

@@ -59,11 +59,17 @@ export const table = (label, columns, rows, key) =>
 
 let toastTimer = 0;
 
-/** Reports a success for some seconds. @param {...Child} text */
+/** Removes the toast after some seconds in a visible tab. */
+function fadeToast() {
+  clearTimeout(toastTimer);
+  if (!document.hidden) toastTimer = setTimeout(() => render(byId('toast')), 6000);
+}
+document.addEventListener('visibilitychange', fadeToast);
+
+/** Reports a success. Without a text, it removes the last report. @param {...Child} text */
 export function toast(...text) {
   render(byId('toast'), text);
-  clearTimeout(toastTimer);
-  toastTimer = setTimeout(() => render(byId('toast')), 6000);
+  fadeToast();
 }
 
 /** A dialog with a sent request, or with a result that must be read. Only its own button can close it. */
@@ -132,6 +138,7 @@ export function dialog({ title, body, action, submit, close = submit ? 'Cancel' 
     const focused = /** @type {HTMLElement} */ (document.activeElement);
     main.focus(); // A disabled field would lose the focus.
     wait(true);
+    toast();
     try {
       const outcome = await run?.(/** @type {Action} */ (action?.()));
       if (outcome !== false) {

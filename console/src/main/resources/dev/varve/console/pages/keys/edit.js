@@ -76,9 +76,9 @@ export async function edit(name, isNew) {
   const keyField = keyInput({ required: true, value: typed(name), oninput: () => render(other) });
   const ttl = durationInput();
   const key = () => (isNew ? untyped(keyField.value) : name);
-  const left = () => (!isNew && seen?.deadline ? `${Math.max(1, seen.deadline - Date.now())}ms` : '');
-  const [expiry, keeps] = [field('Expires in', ttl), h('small', { hidden: !left() }, 'The key keeps its expiry.')];
-  expiry.hidden = !isNew;
+  const expiry = Object.assign(field('Expires in', ttl), { hidden: !isNew });
+  const left = () => (expiry.hidden && seen?.deadline ? `${Math.max(1, seen.deadline - Date.now())}ms` : '');
+  const keeps = h('small', { hidden: !left() }, 'The key keeps its expiry.');
 
   /** Submits the form once with the condition of another version. @param {Version} stored */
   function replace(stored) {
