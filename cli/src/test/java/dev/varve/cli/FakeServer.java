@@ -201,7 +201,7 @@ public final class FakeServer implements AutoCloseable {
                 answer(
                         exchange,
                         refusesChanges ? 400 : 200,
-                        refusesChanges ? problem("invalid-argument") : "{}".getBytes(StandardCharsets.UTF_8));
+                        refusesChanges ? problem("invalid-argument") : clusterPage.getBytes(StandardCharsets.UTF_8));
             }
             case String path
             when path.equals("/v1/admin/findings") && !refusesFindings.isEmpty() ->

@@ -2,6 +2,7 @@ package dev.varve.protocol;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  * @param members all nodes, by name
  * @param certificates the certificates of the members, as they last reported them
  * @param sharded true if the cluster has {@linkplain ShardStatus shards}. The other fields then describe its root
+ * @param awaited the nodes that were added and have not joined, by name; null if the server is too old to report them.
+ *     Such a node is also among the {@code members} if it runs, or is named in {@code --peers}
  */
 public record ClusterStatus(
         @Nullable String cluster,
@@ -27,11 +30,27 @@ public record ClusterStatus(
         @Nullable String oldestVersion,
         List<Member> members,
         List<Certificate> certificates,
-        boolean sharded) {
+        boolean sharded,
+        @Nullable List<Awaited> awaited) {
 
     public ClusterStatus {
         members = List.copyOf(members);
         certificates = List.copyOf(certificates);
+        awaited = awaited == null ? null : List.copyOf(awaited);
+    }
+
+    /** Creates a status that does not report awaited nodes. */
+    public ClusterStatus(
+            @Nullable String cluster,
+            String node,
+            @Nullable String leader,
+            long term,
+            @Nullable Integer level,
+            @Nullable String oldestVersion,
+            List<Member> members,
+            List<Certificate> certificates,
+            boolean sharded) {
+        this(cluster, node, leader, term, level, oldestVersion, members, certificates, sharded, null);
     }
 
     /** Creates the status of a cluster without shards. */
@@ -110,6 +129,42 @@ public record ClusterStatus(
     }
 
     /**
+     * A node that was added, and has not joined yet.
+     *
+     * @param learner true if it will not vote
+     */
+    public record Awaited(String name, boolean learner) {
+
+        private void write(JsonWriter json) {
+            json.text("id", name);
+            json.flag("learner", learner);
+        }
+
+        private static Awaited read(JsonFields json) {
+            return new Awaited(json.text("id"), json.flag("learner"));
+        }
+    }
+
+    /** Returns whether a node is known to be awaited. */
+    public boolean awaits(String name) {
+        return awaited != null && awaited.stream().anyMatch(each -> each.name.equals(name));
+    }
+
+    /** Returns the members, and the other nodes that answer. With {@link #absent}, these are all nodes. */
+    public List<Member> present() {
+        return members.stream()
+                .filter(member -> member.reachable || !awaits(member.name))
+                .toList();
+    }
+
+    /** Returns the awaited nodes that do not answer. */
+    public List<Awaited> absent() {
+        return Objects.requireNonNullElse(awaited, List.<Awaited>of()).stream()
+                .filter(each -> members.stream().noneMatch(member -> member.reachable && member.name.equals(each.name)))
+                .toList();
+    }
+
+    /**
      * A certificate of a node.
      *
      * @param node the name of the node
@@ -141,6 +196,9 @@ public record ClusterStatus(
             json.text("oldestVersion", oldestVersion);
             json.objects("members", members, Member::write);
             json.objects("certificates", certificates, Certificate::write);
+            if (awaited != null) {
+                json.objects("awaited", awaited, Awaited::write);
+            }
             if (sharded) {
                 json.flag("sharded", true);
             }
@@ -159,6 +217,7 @@ public record ClusterStatus(
                 json.optionalText("oldestVersion"),
                 json.objects("members", Member::read),
                 json.objects("certificates", Certificate::read),
-                json.flag("sharded"));
+                json.flag("sharded"),
+                json.has("awaited") ? json.objects("awaited", Awaited::read) : null);
     }
 }

@@ -33,6 +33,8 @@ public enum HistorySeries {
     LIVE_BYTES("liveBytes", "B"),
     /** The log that is kept for recovery, watches, the archive and other nodes. It is part of both series before. */
     KEPT_LOG_BYTES("keptLogBytes", "B"),
+    /** The files of retired shards. Of the three series before, only {@link #FILE_BYTES} includes them. */
+    RETIRED_BYTES("retiredBytes", "B"),
     /** The free space of the file system with the data. */
     FREE_BYTES("freeBytes", "B"),
     HEAP_BYTES("heapBytes", "B"),

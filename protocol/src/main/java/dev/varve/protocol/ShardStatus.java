@@ -74,6 +74,7 @@ public record ShardStatus(
      * @param liveBytes the part of these that is still needed, before compression
      * @param dataBytes the estimated size of its live keys and values, before compression; null if that is unknown
      * @param pinned true if an operator has split at its first key, so that the balancer does not merge across that key
+     * @param starting true if a job has just created it, and it elects its first leader. That is no outage
      */
     public record Shard(
             int id,
@@ -84,10 +85,25 @@ public record ShardStatus(
             long liveBytes,
             @Nullable Long dataBytes,
             List<Replica> replicas,
-            boolean pinned) {
+            boolean pinned,
+            boolean starting) {
 
         public Shard {
             replicas = List.copyOf(replicas);
+        }
+
+        /** Creates a shard that is not starting. */
+        public Shard(
+                int id,
+                @Nullable ShownKey start,
+                @Nullable ShownKey end,
+                @Nullable String leader,
+                long sizeBytes,
+                long liveBytes,
+                @Nullable Long dataBytes,
+                List<Replica> replicas,
+                boolean pinned) {
+            this(id, start, end, leader, sizeBytes, liveBytes, dataBytes, replicas, pinned, false);
         }
 
         /** Creates a shard that is not pinned. */
@@ -138,7 +154,8 @@ public record ShardStatus(
                     liveBytes,
                     dataBytes,
                     replicas,
-                    pinned);
+                    pinned,
+                    starting);
         }
 
         private void write(JsonWriter json) {
@@ -151,6 +168,9 @@ public record ShardStatus(
             json.number("dataBytes", dataBytes);
             json.objects("replicas", replicas, Replica::write);
             json.flag("pinned", pinned);
+            if (starting) {
+                json.flag("starting", true);
+            }
         }
 
         private static Shard read(JsonFields json) {
@@ -163,7 +183,8 @@ public record ShardStatus(
                     json.number("liveBytes"),
                     json.optionalNumber("dataBytes"),
                     json.objects("replicas", Replica::read),
-                    json.flag("pinned"));
+                    json.flag("pinned"),
+                    json.flag("starting"));
         }
     }
 

@@ -168,6 +168,17 @@ class InsightRoutesTest {
     }
 
     @Test
+    void theProbeForAnUnfinishedMoveIsNoLoad() throws IOException {
+        try (RawClient client = new RawClient(server.httpAddress())) {
+            for (int i = 0; i < 300; i++) {
+                client.exchange(head("GET /v1/keys?prefix=%40redis-db/move/&limit=1000&consistency=stale"));
+            }
+        }
+        assertThat(get("/v1/admin/top")).doesNotContain("@redis-db");
+        assertThat(get("/v1/admin/slow")).doesNotContain("@redis-db");
+    }
+
+    @Test
     void aLargeAnswerArrivesWholeAndItsMemoryComesBack() throws IOException {
         String keys = IntStream.range(0, 300)
                 .mapToObj(i -> "\"large:" + i + "k".repeat(2000) + ":\":\"v\"")

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.protocol.BackupOverview;
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Event;
 import dev.varve.protocol.EventList;
 import dev.varve.server.RawClient.Answer;
@@ -255,6 +256,64 @@ class JournalTest {
 
     private static String secret(InetSocketAddress http, String user) {
         return ok(http, "POST /v1/users/" + user + "/secrets", "").replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
+    }
+
+    private static ClusterStatus members(InetSocketAddress http, String method, String query) {
+        Answer[] answer = new Answer[1];
+        until("the leader takes the change", () -> {
+            answer[0] = send(http, method + " /v1/cluster/members" + query, null, "");
+            return answer[0].status() < 500;
+        });
+        assertThat(answer[0].status()).as(answer[0].text()).isEqualTo(200);
+        return ClusterStatus.parse(answer[0].text());
+    }
+
+    private static List<String> messages(InetSocketAddress http, String member) {
+        return events(http, "kind=member").stream()
+                .filter(event -> member.equals(event.subject()))
+                .map(Event::message)
+                .toList();
+    }
+
+    @Test
+    @Tag("proof")
+    void anAddedNodeIsAwaitedAndBecomesAnEventWhenItHasJoined(@TempDir Path directory) throws IOException {
+        try (HttpCluster cluster = new HttpCluster(directory, options -> options)) {
+            cluster.startAll();
+            String follower = cluster.leader("a").equals("a") ? "b" : "a";
+            InetSocketAddress http = cluster.http(follower);
+            ClusterStatus.Awaited learner = new ClusterStatus.Awaited("d", true);
+
+            assertThat(members(http, "POST", "?id=d&learner=true").absent()).containsExactly(learner);
+            assertThat(messages(http, "d")).isEmpty();
+            assertThat(ok(http, "GET /v1/admin/findings?nodes=all", "")).contains("d was added, but has not joined.");
+            cluster.stop(follower);
+            cluster.start(follower);
+            cluster.awaitReady(follower);
+            assertThat(ClusterStatus.parse(ok(http, "GET /v1/cluster", "")).awaited())
+                    .containsExactly(learner);
+
+            cluster.prepare("d");
+            cluster.start("d");
+            until("d has joined", () -> !messages(http, "d").isEmpty());
+            assertThat(members(http, "POST", "?id=d&learner=true").awaited()).isEmpty();
+            members(http, "POST", "/d/promote");
+            until("d votes", () -> messages(http, "d").size() > 1);
+            assertThat(members(http, "POST", "?id=d").awaited()).isEmpty();
+            members(http, "DELETE", "?id=d");
+            members(http, "DELETE", "?id=d");
+            assertThat(messages(http, "d"))
+                    .containsExactly("d joined as a learner.", "d became a voter.", "d was removed from the cluster.");
+
+            for (int i = 0; i < 64; i++) {
+                members(http, "POST", "?id=typo" + i);
+            }
+            assertThat(send(http, "POST /v1/cluster/members?id=e", null, "").text())
+                    .contains("64 added nodes");
+            members(http, "DELETE", "?id=typo0");
+            assertThat(messages(http, "typo0")).containsExactly("typo0 was removed before it had joined.");
+            assertThat(members(http, "POST", "?id=e").awaits("typo0")).isFalse();
+        }
     }
 
     @Test

@@ -185,6 +185,12 @@ public final class ShardedCluster implements AutoCloseable {
                 .child();
     }
 
+    /** Merges two neighbours, and returns the new shard. */
+    public int merge(int one, int other) {
+        return run((admin, deadline) -> admin.merge(one, other, Sender.SYSTEM, deadline))
+                .child();
+    }
+
     public void move(int shard, @Nullable String from, @Nullable String to) {
         run((admin, deadline) -> admin.move(shard, from, to, Sender.SYSTEM, deadline));
     }

@@ -83,7 +83,8 @@ class StatusJsonTest {
         List<MemberView> members = List.of(
                 new MemberView("a", "h:1", true, false, true, "leader", 9, 8, 1, "", "0.3.0", 2, certificates),
                 new MemberView("b", null, false, true, false, "unknown", 0, 0, 9, "\"no\"\n", "", null, List.of()));
-        results.put("view", new ClusterView("c1", "a", null, 4, 2, members, ClusterView.CatchUp.NONE));
+        List<ClusterView.Awaited> awaited = List.of(new ClusterView.Awaited("c", true));
+        results.put("view", new ClusterView("c1", "a", null, 4, 2, members, awaited, ClusterView.CatchUp.NONE));
 
         assertThat(get("/v1/cluster")).isEqualTo("""
                 {"cluster":"c1","node":"a","leader":null,"term":4,"level":2,"oldestVersion":"0.2.0","members":[\
@@ -92,7 +93,8 @@ class StatusJsonTest {
                 {"id":"b","http":null,"role":"unknown","voter":false,"learner":true,"reachable":false,\
                 "commitIndex":0,"appliedIndex":0,"lag":9,"trouble":"\\"no\\"\\u000a","version":null,"maxLevel":null}],\
                 "certificates":[{"id":"a","port":"http","expires":"2031-02-03T04:05:06Z","expired":false},\
-                {"id":"a","port":"raft","expires":"2031-02-03T04:05:06Z","expired":true}]}
+                {"id":"a","port":"raft","expires":"2031-02-03T04:05:06Z","expired":true}],\
+                "awaited":[{"id":"c","learner":true}]}
                 """);
     }
 

@@ -10,6 +10,7 @@ import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobListener;
 import dev.varve.sharding.jobs.LoadMeter;
+import dev.varve.sharding.jobs.NewShards;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,7 @@ public final class Shards {
     private final MapKeeper keeper = new MapKeeper();
     private final KnownGaps gaps = new KnownGaps(keeper);
     private final LoadMeter load = new LoadMeter();
+    private final NewShards newShards;
     private final @Nullable Node node;
     private final ShardAdmin admin;
 
@@ -32,6 +34,7 @@ public final class Shards {
     private record Node(ShardHost host, Environment environment, Executor blocking, ShardRouter router) {}
 
     private Shards() {
+        this.newShards = new NewShards(() -> 0);
         this.node = null;
         this.admin = ShardAdmin.ofSingleServer();
     }
@@ -44,6 +47,8 @@ public final class Shards {
             Executor waiting,
             String zone,
             JobListener listener) {
+        this.newShards = new NewShards(environment.ticker()::nanos);
+        keeper.onChange(() -> newShards.observe(keeper.catalogue().jobs()));
         keeper.follow(host);
         load.serve(host, environment.ticker()::nanos);
         ShardRouter router = new ShardRouter(this, host, environment.ticker(), waiting, threads);
@@ -98,6 +103,11 @@ public final class Shards {
     /** Returns the ranges that have no shard, by the latest map. */
     public KnownGaps gaps() {
         return gaps;
+    }
+
+    /** Returns the shards that jobs have just created. */
+    public NewShards newShards() {
+        return newShards;
     }
 
     /** Takes note of a descriptor and of its children, unless newer ones are known. */

@@ -6,6 +6,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
@@ -14,6 +15,7 @@ import java.io.InterruptedIOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.Callable;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -34,12 +36,17 @@ abstract sealed class ClusterChange implements Callable<Integer> {
         this.console = console;
     }
 
-    /** Sends the request and says what is so now. */
-    int change(String method, RequestTarget target, String words) throws IOException {
+    /**
+     * Sends the request, and prints its result.
+     *
+     * @param words turns the server's answer into that sentence
+     */
+    int change(String method, RequestTarget target, UnaryOperator<String> words) throws IOException {
+        String answer;
         try (VarveClient client = connection.connect()) {
-            client.change(method, target.text());
+            answer = client.document(method, target.text(), null, null).text();
         }
-        console.println(words);
+        console.println(words.apply(answer));
         return ExitCode.OK;
     }
 
@@ -47,7 +54,7 @@ abstract sealed class ClusterChange implements Callable<Integer> {
      * The same for a change of the members: if its outcome is not known it is asked for again, which does no harm,
      * until that is known or the time is over.
      */
-    int changeMembers(String method, RequestTarget target, String words) throws IOException {
+    int changeMembers(String method, RequestTarget target, UnaryOperator<String> words) throws IOException {
         long begun = console.ticker().nanos();
         while (true) {
             try {
@@ -100,7 +107,20 @@ abstract sealed class ClusterChange implements Callable<Integer> {
             RequestTarget target = new RequestTarget(Routes.MEMBERS)
                     .with(QueryParameters.ID, id)
                     .with(QueryParameters.LEARNER, learner ? "true" : null);
-            return changeMembers("POST", target, id + " can now join the cluster" + (learner ? " as a learner." : "."));
+            return changeMembers("POST", target, answer -> result(ClusterStatus.parse(answer)));
+        }
+
+        /** The status shows no vote for a member that has never answered. */
+        private String result(ClusterStatus status) {
+            boolean isMember = status.members().stream()
+                    .filter(member -> member.name().equals(id))
+                    .anyMatch(member -> member.voter()
+                            || member.learner()
+                            || (!member.reachable() && status.awaited() != null && !status.awaits(id)));
+            return isMember
+                    ? id + " is a member already."
+                    : id + " is awaited as a " + (learner ? "learner" : "voter")
+                            + ". It joins when it runs and has caught up; 'varve cluster status' shows that.";
         }
     }
 
@@ -120,7 +140,7 @@ abstract sealed class ClusterChange implements Callable<Integer> {
         @Override
         public Integer call() throws IOException {
             String path = Routes.PROMOTE.replace(Routes.ID, RequestTarget.encode(id.getBytes(StandardCharsets.UTF_8)));
-            return changeMembers("POST", new RequestTarget(path), id + " will vote when it has caught up.");
+            return changeMembers("POST", new RequestTarget(path), _ -> id + " will vote when it has caught up.");
         }
     }
 
@@ -146,7 +166,7 @@ abstract sealed class ClusterChange implements Callable<Integer> {
             return changeMembers(
                     "DELETE",
                     new RequestTarget(Routes.MEMBERS).with(QueryParameters.ID, id),
-                    id + " was removed from the cluster.");
+                    _ -> id + " was removed from the cluster.");
         }
     }
 
@@ -172,7 +192,7 @@ abstract sealed class ClusterChange implements Callable<Integer> {
             return change(
                     "POST",
                     new RequestTarget(Routes.TRANSFER_LEADERSHIP).with(QueryParameters.TO, to),
-                    "Leadership is being transferred to " + (to == null ? "another member." : to + "."));
+                    _ -> "Leadership is being transferred to " + (to == null ? "another member." : to + "."));
         }
     }
 }

@@ -71,6 +71,7 @@ public final class ClusterStatusCommand implements Callable<Integer> {
     /** Returns whether there is a leader, and all nodes are reachable members. */
     private static boolean isWhole(ClusterStatus status) {
         return status.leader() != null
+                && status.absent().isEmpty()
                 && status.members().stream()
                         .allMatch(member -> member.reachable() && (member.voter() || member.learner()));
     }
@@ -87,7 +88,7 @@ public final class ClusterStatusCommand implements Callable<Integer> {
                         ? "single server " + status.node()
                         : "cluster " + status.cluster() + ", term " + status.term() + ", as " + status.node()
                                 + " sees it");
-        for (ClusterStatus.Member member : status.members()) {
+        for (ClusterStatus.Member member : status.present()) {
             String state = member.reachable()
                     ? member.role()
                             + (member.voter() ? "" : member.learner() ? ", learner" : ", not a member yet")
@@ -103,6 +104,14 @@ public final class ClusterStatusCommand implements Callable<Integer> {
                     state,
                     member.version() == null ? "" : "; varve " + member.version(),
                     member.maxLevel() == null ? "" : "; --max-level " + member.maxLevel()));
+        }
+        for (ClusterStatus.Awaited node : status.absent()) {
+            console.println(String.format(
+                    Locale.ROOT,
+                    "  %-12s %-28s AWAITED as a %s: it was added, but has not joined",
+                    node.name(),
+                    "-",
+                    node.learner() ? "learner" : "voter"));
         }
         if (status.level() != null) {
             console.println("  level " + status.level() + ": the oldest version that can "

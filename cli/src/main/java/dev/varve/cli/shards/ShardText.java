@@ -105,7 +105,7 @@ public final class ShardText {
         if (replica.serves()) {
             return replica.leads() ? "L" : "o";
         }
-        return replica.isLost() ? "!" : replica.state().equals("leaving") ? "-" : "+";
+        return replica.isLost() && !shard.starting() ? "!" : replica.state().equals("leaving") ? "-" : "+";
     }
 
     /** Returns a line for each silent node, gap, shard without a leader, and other replica in trouble. */
@@ -116,7 +116,10 @@ public final class ShardText {
                 .forEach(node -> lines.add(Printable.of(node.name()) + " DOES NOT ANSWER for its shards"));
         status.gaps().forEach(gap -> lines.add("NO SHARD has " + keys(gap) + "; 'varve doctor' names the remedy"));
         for (Shard shard : status.shards()) {
-            if (shard.leader() == null) {
+            if (shard.starting()) {
+                lines.add("shard " + shard.id() + " is new, and elects its first leader");
+                continue;
+            } else if (shard.leader() == null) {
                 lines.add("shard " + shard.id() + " has NO LEADER");
             }
             for (Replica replica : shard.replicas()) {

@@ -123,6 +123,33 @@ class ClusterCommandTest {
     }
 
     @Test
+    void anAddedNodeIsAwaitedOrAMemberAlready() {
+        server.clusterPage = WHOLE.replace("\"members\":[", """
+            "awaited":[{"id":"n4","learner":true},{"id":"n5","learner":false}],"members":[
+            {"id":"n3","role":"unknown","reachable":false,"commitIndex":0,"appliedIndex":0,"lag":0},
+            {"id":"n5","role":"unknown","reachable":false,"commitIndex":0,"appliedIndex":0,"lag":0},""");
+
+        assertThat(run("add", "n4", "--learner")).isZero();
+        assertThat(shell.out()).startsWith("n4 is awaited as a learner.");
+        assertThat(run("add", "n5")).isZero();
+        assertThat(shell.out()).startsWith("n5 is awaited as a voter.");
+        assertThat(run("add", "n2")).isZero();
+        assertThat(shell.out()).isEqualTo("n2 is a member already.\n");
+        assertThat(run("add", "n3")).isZero();
+        assertThat(shell.out()).isEqualTo("n3 is a member already.\n");
+        assertThat(run("status")).isEqualTo(1);
+        assertThat(shell.out()).containsOnlyOnce("n5").containsPattern("n5 +- +AWAITED as a voter");
+    }
+
+    @Test
+    void theStatusFailsWhileANodeIsAwaited() {
+        server.clusterPage =
+                WHOLE.replace("\"members\":", "\"awaited\":[{\"id\":\"n4\",\"learner\":true}],\"members\":");
+        assertThat(run("status")).isEqualTo(1);
+        assertThat(shell.out()).containsPattern("n4 +- +AWAITED as a learner");
+    }
+
+    @Test
     void aChangeThatIsRefusedFailsWithTheReason() {
         server.refusesChanges = true;
         assertThat(run("remove", "n9")).isEqualTo(1);

@@ -837,6 +837,19 @@ class ShardsCommandTest {
     }
 
     @Test
+    void aShardThatStartsHasLostNothing() {
+        List<Replica> replicas = shard(3, null, null, "a:behind", "b:missing").replicas();
+        lists.add(status(List.of(), new Shard(3, null, null, null, 0, 0, null, replicas, false, true)));
+
+        assertThat(shell.run("shards", "list")).isEqualTo(ExitCode.FAILED);
+
+        assertThat(shell.out())
+                .contains("shard 3 is new, and elects its first leader")
+                .containsPattern("\nb +\\+ ")
+                .doesNotContain("NO LEADER", "missing");
+    }
+
+    @Test
     void aClusterWithoutShardsAndAnOldServerSaySo() {
         lists.add(UNSHARDED);
         assertThat(shell.run("shards", "list")).isZero();

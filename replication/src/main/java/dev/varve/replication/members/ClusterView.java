@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param term the newest term that the observer knows; 0 for a standalone store
  * @param level the {@link dev.varve.storage.format.ClusterLevel}, as far as the observer has applied its log
  * @param members all nodes, by name
+ * @param awaited the nodes that were added and have not joined, by name
  * @param catchUp the observer's part in transfers of checkpoints
  */
 public record ClusterView(
@@ -24,6 +25,7 @@ public record ClusterView(
         long term,
         int level,
         List<MemberView> members,
+        List<Awaited> awaited,
         CatchUp catchUp) {
 
     /** The version of Varve that this node runs. */
@@ -32,7 +34,15 @@ public record ClusterView(
 
     public ClusterView {
         members = List.copyOf(members);
+        awaited = List.copyOf(awaited);
     }
+
+    /**
+     * A node that may join.
+     *
+     * @param learner true if it will not vote
+     */
+    public record Awaited(String name, boolean learner) {}
 
     /**
      * Transfers of checkpoints, which bring nodes up to date that need more than the log has.

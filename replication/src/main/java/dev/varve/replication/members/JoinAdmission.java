@@ -1,6 +1,7 @@
 package dev.varve.replication.members;
 
 import dev.varve.commands.operations.ValueLimitRow;
+import dev.varve.replication.members.NodeObserver.MemberEvent;
 import dev.varve.replication.messages.GrowingPause;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.ReplicaNode;
@@ -52,6 +53,7 @@ public final class JoinAdmission {
     private final KnownMembers known;
     private final String own;
     private final MemberRegister register;
+    private final MemberEvents events;
     private final PeerAddressBook addresses;
     private final PeerStatusTable statuses;
     private final Executor blocking;
@@ -76,6 +78,7 @@ public final class JoinAdmission {
             KnownMembers known,
             String own,
             MemberRegister register,
+            MemberEvents events,
             PeerAddressBook addresses,
             PeerStatusTable statuses,
             Executor blocking,
@@ -85,6 +88,7 @@ public final class JoinAdmission {
         this.known = known;
         this.own = own;
         this.register = register;
+        this.events = events;
         this.addresses = addresses;
         this.statuses = statuses;
         this.blocking = blocking;
@@ -294,7 +298,7 @@ public final class JoinAdmission {
                 }
             } else if (newcomer == null || newcomer.attempts.tryBegin()) {
                 boolean surplus = replica.state().isSharded() && isSurplusVoter(known.members(), node);
-                admit(node, joining, surplus ? register.asLearner(standing) : standing, newcomer);
+                admit(node, joining, surplus ? register.asLearner(standing) : standing, wasMember, newcomer);
             } else {
                 admitting.set(false);
             }
@@ -322,7 +326,11 @@ public final class JoinAdmission {
     }
 
     private void admit(
-            String node, String joining, MemberRegister.@Nullable Standing standing, @Nullable Newcomer newcomer) {
+            String node,
+            String joining,
+            MemberRegister.@Nullable Standing standing,
+            boolean wasMember,
+            @Nullable Newcomer newcomer) {
         logger.info("taking in {}", joining);
         boolean votes = standing != MemberRegister.Standing.LEARNER && standing != MemberRegister.Standing.SPARE;
         Runnable begun = () -> repeat(node, standing);
@@ -333,6 +341,10 @@ public final class JoinAdmission {
                 if (newcomer != null) {
                     newcomer.trouble = String.valueOf(trouble.getMessage());
                 }
+            } else if (!wasMember) {
+                events.made(votes ? MemberEvent.JOINED_AS_VOTER : MemberEvent.JOINED_AS_LEARNER, node);
+            } else if (votes) { // It was taken out in order to get its vote.
+                events.made(MemberEvent.PROMOTED, node);
             }
         });
     }

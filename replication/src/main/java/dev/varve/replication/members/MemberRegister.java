@@ -5,14 +5,19 @@ import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.versions.RangeItem;
+import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
@@ -89,6 +94,37 @@ public final class MemberRegister {
             logger.warn("cannot read whether node '{}' may join", node, e);
             return null;
         }
+    }
+
+    /**
+     * Returns all registered standings, by the name of the node. May wait for the disk.
+     *
+     * @throws IOException if a row cannot be read
+     */
+    Map<String, Standing> standings() throws IOException {
+        Map<String, Standing> standings = new TreeMap<>();
+        StateMachine state = replica.state();
+        long revision = state.openSnapshot();
+        try (RangeReader rows = state.range(
+                IndexKey.of(Frames.SYSTEM, new byte[] {PREFIX}),
+                IndexKey.of(Frames.SYSTEM, new byte[] {PREFIX + 1}),
+                true,
+                revision)) {
+            for (RangeItem row = rows.next(); row != null; row = rows.next()) {
+                Standing standing = decode(row.value());
+                if (standing != null) {
+                    standings.put(new String(row.key(), 1, row.key().length - 1, StandardCharsets.UTF_8), standing);
+                }
+            }
+        } finally {
+            state.releaseSnapshot(revision);
+        }
+        return standings;
+    }
+
+    /** Returns whether a frame of the system keyspace writes or deletes a standing. */
+    static boolean concerns(FrameCursor frame) {
+        return frame.keyLength() > 0 && frame.payload().get(frame.keyOffset()) == PREFIX;
     }
 
     /** Returns the standing for a node that does not vote. That of an operator's learner stays as it is. */
@@ -203,10 +239,14 @@ public final class MemberRegister {
     }
 
     private static @Nullable Standing decode(StateMachine.@Nullable Found found) {
-        return found == null || found.value().length == 0
+        return found == null ? null : decode(found.value());
+    }
+
+    private static @Nullable Standing decode(byte[] value) {
+        return value.length == 0
                 ? null
                 : Arrays.stream(Standing.values())
-                        .filter(each -> each.number == found.value()[0])
+                        .filter(each -> each.number == value[0])
                         .findFirst()
                         .orElse(null);
     }

@@ -20,6 +20,23 @@ public interface NodeObserver {
         UNHEARD
     }
 
+    /** A change of the members. */
+    enum MemberEvent {
+        JOINED_AS_VOTER,
+        JOINED_AS_LEARNER,
+        PROMOTED,
+        REMOVED,
+        /** The node was removed before it had joined. */
+        WITHDRAWN
+    }
+
+    /**
+     * This node has committed a change of the members.
+     *
+     * @param user who has asked for it; null if nobody has, or that is unknown
+     */
+    default void memberChanged(MemberEvent event, String node, @Nullable String user) {}
+
     /**
      * This node has become the leader. Called once for a term.
      *

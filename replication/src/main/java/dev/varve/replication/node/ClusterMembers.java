@@ -7,6 +7,7 @@ import dev.varve.commands.users.Users;
 import dev.varve.replication.levels.ExpiryLevel;
 import dev.varve.replication.levels.LevelRaising;
 import dev.varve.replication.levels.ValueLimitRaising;
+import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.InitialCatchUp;
@@ -16,6 +17,7 @@ import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.LeaderTime;
 import dev.varve.replication.members.LogSpace;
 import dev.varve.replication.members.MemberAddresses;
+import dev.varve.replication.members.MemberEvents;
 import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.members.PeerStatusTable;
@@ -60,6 +62,7 @@ final class ClusterMembers {
     private final StateFetcher fetcher;
     private final GroupPeers peers;
     private final MemberRegister register;
+    private final AwaitedNodes awaited;
     private final MemberAddresses addresses;
     private final PeerStatusTable statuses;
     private final KnownMembers known;
@@ -108,6 +111,8 @@ final class ClusterMembers {
         this.space = peers.space();
         this.initialCatchUp = new InitialCatchUp(ticker);
         this.register = new MemberRegister(replica, blocking);
+        this.awaited = new AwaitedNodes(store.state(), register);
+        MemberEvents events = new MemberEvents(options.profile().observer());
         this.addresses = new MemberAddresses(replica, register, book, transport, blocking, options.told());
         peers.onAsked(addresses::heard);
         this.joining = new JoinRequester(
@@ -121,10 +126,19 @@ final class ClusterMembers {
                 NodeLimits.capacityBytes(store),
                 fetcher::behind);
         this.admission = new JoinAdmission(
-                replica, transport, known, options.told(), register, book, statuses, blocking, ticker);
+                replica, transport, known, options.told(), register, events, book, statuses, blocking, ticker);
         admission.holdWhile(host.places()::holdsJoins);
         this.membership = new Membership(
-                replica, peers.leaderTransfer(), host.peers(), transport, known, register, users, host.places());
+                replica,
+                peers.leaderTransfer(),
+                host.peers(),
+                transport,
+                known,
+                register,
+                awaited,
+                events,
+                users,
+                host.places());
         this.time = new LeaderTime(replica, statuses, () -> known.members().voters(), transport, blocking);
 
         new SecretQuestions(host.peers(), peers::others, statuses::isReachable).share(transport, users.uses());
@@ -345,6 +359,7 @@ final class ClusterMembers {
                         seen,
                         this::isRemoved,
                         store.state().environment().wallMicros()),
+                awaited.beside(known.members()),
                 catchUp);
     }
 

@@ -154,7 +154,7 @@ final class GroupPeers {
 
     /** Returns how many log entries this node is behind, as far as it knows. */
     long lag() {
-        return statuses.lag(store.state().appliedIndex());
+        return statuses.lag(replica.appliedIndex());
     }
 
     /**

@@ -153,6 +153,11 @@ public interface Replica {
     /** Returns how many log entries this node is behind, as far as it knows; -1 for a standalone store. */
     long lag();
 
+    /** Returns whether this is a replica of a shard that a merge has retired. It keeps its files, but has no keys. */
+    default boolean isRetired() {
+        return false;
+    }
+
     /** Returns how durable an answered write is, given the requested durability. Never less than requested. */
     Durability durability(Durability asked);
 

@@ -739,6 +739,11 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     @Override
+    public boolean isRetired() {
+        return shardView.trouble() == null && shardView.descriptor().isRetired();
+    }
+
+    @Override
     public long nodeBytesInFlight() {
         return requests.nodeBytesInFlight();
     }

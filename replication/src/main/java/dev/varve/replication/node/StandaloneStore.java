@@ -268,6 +268,7 @@ public final class StandaloneStore implements ServedStore, Replica {
                         ClusterView.BUILD,
                         profile.limitsLevel() ? profile.maxLevel() : null,
                         ClusterView.CertificateView.of(profile.certificates().get(), environment.wallMicros()))),
+                List.of(),
                 ClusterView.CatchUp.NONE);
     }
 

@@ -723,6 +723,14 @@ public final class ReplicaNode implements AutoCloseable {
         }
     }
 
+    /**
+     * Returns the last applied entry. The store's index can be lower, because it passes the entry of an election only
+     * with the next write. Never blocks.
+     */
+    public long appliedIndex() {
+        return Math.max(state.appliedIndex(), node.internals.applier().getLastAppliedIndex());
+    }
+
     /** Returns the epoch of this node's term. Never blocks. */
     public int epoch() {
         return vote.epoch();

@@ -5,11 +5,14 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ShardPlaces;
+import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.LeaderTransfer;
+import dev.varve.replication.members.MemberEvents;
 import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.members.MemberRegister.Standing;
+import dev.varve.replication.members.NodeObserver.MemberEvent;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -70,12 +73,17 @@ public final class Membership {
 
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
 
+    /** Every status lists the awaited nodes. */
+    private static final int AWAITED_MAX = 64;
+
     private final ReplicaNode replica;
     private final LeaderTransfer leaderTransfer;
     private final Peers peers;
     private final RaftTransport transport;
     private final KnownMembers known;
     private final MemberRegister register;
+    private final AwaitedNodes awaited;
+    private final MemberEvents events;
     private final Users users;
     private final ShardPlaces shards;
 
@@ -93,6 +101,8 @@ public final class Membership {
             RaftTransport transport,
             KnownMembers known,
             MemberRegister register,
+            AwaitedNodes awaited,
+            MemberEvents events,
             Users users,
             ShardPlaces shards) {
         this.replica = replica;
@@ -101,6 +111,8 @@ public final class Membership {
         this.transport = transport;
         this.known = known;
         this.register = register;
+        this.awaited = awaited;
+        this.events = events;
         this.users = users;
         this.shards = shards;
         transport.handle(CALL.number(), CALL.handledBy(request -> peers.tasks().start(() -> lead(request))));
@@ -183,7 +195,7 @@ public final class Membership {
                 });
                 throw new StoreException(Kind.NO_LEADER, "another node must become leader first; nothing was changed");
             }
-            alone(node, term, () -> make(change, node));
+            alone(node, term, () -> make(change, node, sender.user()));
         }
     }
 
@@ -227,7 +239,7 @@ public final class Membership {
         } else if (member == null || (votes && enoughVoters(node) != null)) {
             throw new StoreException(Kind.OVERLOADED, "the members have changed; nothing was changed");
         }
-        alone(node, term, votes ? () -> make(MemberChange.PROMOTE, node) : () -> demote(node, member));
+        alone(node, term, votes ? () -> make(MemberChange.PROMOTE, node, null) : () -> demote(node, member));
     }
 
     /**
@@ -246,9 +258,21 @@ public final class Membership {
         return leading == null ? known.members() : leading;
     }
 
-    private void make(MemberChange change, String node) {
+    /** @param user null if the leader itself wants the change */
+    private void make(MemberChange change, String node, @Nullable String user) {
         Standing asLearner = register.asLearner(register.standingNow(node));
-        registerAnd(node, standing(change), asLearner, done -> changeMembers(change, node, done));
+        boolean isMember = KnownMembers.member(members(), node) != null;
+        boolean addsMember = isMember && (change == MemberChange.ADD || change == MemberChange.ADD_LEARNER);
+        events.requested(node, addsMember ? null : user);
+        try {
+            registerAnd(node, standing(change), asLearner, done -> changeMembers(change, node, done));
+        } catch (StoreException e) {
+            events.requested(node, null);
+            throw e;
+        }
+        if (change == MemberChange.REMOVE) {
+            events.made(isMember ? MemberEvent.REMOVED : MemberEvent.WITHDRAWN, node);
+        }
     }
 
     /**
@@ -297,13 +321,23 @@ public final class Membership {
         boolean learns = KnownMembers.member(members().learners(), node) != null;
         return switch (change) {
             case ADD ->
-                learns ? "'" + node + "' is a learner; run 'varve cluster promote " + node + "' to let it vote" : null;
-            case ADD_LEARNER -> votes ? "'" + node + "' is a voting member; remove it first" : null;
+                learns
+                        ? "'" + node + "' is a learner; run 'varve cluster promote " + node + "' to let it vote"
+                        : tooManyAwaited(node);
+            case ADD_LEARNER -> votes ? "'" + node + "' is a voting member; remove it first" : tooManyAwaited(node);
             case PROMOTE -> learns ? enoughVoters(node) : "'" + node + "' is not a learner of the cluster";
             case REMOVE ->
                 votes || learns || isInvited(node) ? replicasOn(node) : "'" + node + "' is not a member of the cluster";
             case TRANSFER -> null;
         };
+    }
+
+    private @Nullable String tooManyAwaited(String node) {
+        boolean isNew = !isInvited(node) && KnownMembers.member(members(), node) == null;
+        return isNew && awaited.beside(members()).size() >= AWAITED_MAX
+                ? AWAITED_MAX + " added nodes have not joined yet, which is the limit. Start them, or remove them with"
+                        + " 'varve cluster remove'; 'varve cluster status' lists them"
+                : null;
     }
 
     private @Nullable String enoughVoters(String node) {
@@ -355,7 +389,12 @@ public final class Membership {
                             true,
                             () -> transport.connect(node),
                             () -> register.set(node, Standing.VOTER, failure -> {}),
-                            failure -> done.accept(isTakenOut(node) ? null : failure));
+                            failure -> {
+                                if (failure == null) {
+                                    events.made(MemberEvent.PROMOTED, node);
+                                }
+                                done.accept(isTakenOut(node) ? null : failure);
+                            });
         } else if (change == MemberChange.REMOVE) {
             replica.changes().dismiss(node, done); // Even if it is no member yet: it may be joining now.
         } else {

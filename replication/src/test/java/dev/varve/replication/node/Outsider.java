@@ -2,12 +2,15 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ShardPlaces;
+import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
 import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.LeaderTransfer;
 import dev.varve.replication.members.LogSpace;
+import dev.varve.replication.members.MemberEvents;
 import dev.varve.replication.members.MemberRegister;
+import dev.varve.replication.members.NodeObserver;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.members.SyncLatency;
@@ -82,6 +85,7 @@ public final class Outsider implements AutoCloseable {
                 known,
                 "",
                 new MemberRegister(replica, Runnable::run),
+                new MemberEvents(NodeObserver.NONE),
                 new PeerAddressBook(Map.of()),
                 board(transport, Set.of()),
                 Runnable::run,
@@ -126,6 +130,8 @@ public final class Outsider implements AutoCloseable {
                 own,
                 known,
                 register,
+                new AwaitedNodes(store.state(), register),
+                new MemberEvents(NodeObserver.NONE),
                 new Users(store.state(), () -> 0, Runnable::run),
                 new NoShards());
     }

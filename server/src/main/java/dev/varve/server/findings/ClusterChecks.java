@@ -45,7 +45,8 @@ public final class ClusterChecks {
                                     + " knows, so writes and most reads fail.",
                     RootOutage.remedy(status)));
         }
-        status.members().forEach(member -> found.addAll(member(member, status, overdueIndex)));
+        status.present().forEach(member -> found.addAll(member(member, status, overdueIndex)));
+        status.absent().forEach(node -> found.add(awaited(node.name())));
         if (!status.sharded()) { // A fourth node holds shards, and the balancer chooses the voters.
             found.addAll(voters(status.members()));
         }
@@ -69,6 +70,16 @@ public final class ClusterChecks {
                         "Try again. If this persists, read the log of " + node + ", and check its processors and its"
                                 + " disk, as with 'iostat -x 1' and 'dmesg'."))
                 .toList();
+    }
+
+    private static Finding awaited(String node) {
+        return new Finding(
+                "awaited-node",
+                WARNING,
+                node,
+                node + " was added, but has not joined.",
+                "Start it with an empty directory, --node-id " + node + ", and a member in --peers. If the name is"
+                        + " wrong, or the node is not needed, run 'varve cluster remove " + node + "'.");
     }
 
     private static List<Finding> member(Member member, ClusterStatus status, long overdueIndex) {

@@ -101,8 +101,8 @@ final class ShardChecks {
 
     /** The child of a split has a minute for its first election; see {@link #stoppedChild}. */
     private static List<Finding> leaderless(ShardStatus status) {
-        Stream<Shard> stopped =
-                status.shards().stream().filter(shard -> shard.leader() == null && !isBeingLinked(status, shard));
+        Stream<Shard> stopped = status.shards().stream()
+                .filter(shard -> shard.leader() == null && !shard.starting() && !isBeingLinked(status, shard));
         Map<List<String>, List<Shard>> byWords = stopped.collect(
                 Collectors.groupingBy(shard -> outage(status, shard), LinkedHashMap::new, Collectors.toList()));
         return byWords.entrySet().stream()
@@ -362,7 +362,8 @@ final class ShardChecks {
     private static boolean hasStoppedChild(ShardStatus status, ShardJob job) {
         return job.step().equals("link")
                 && status.shards().stream()
-                        .noneMatch(shard -> Objects.equals(job.child(), shard.id()) && shard.leader() != null);
+                        .noneMatch(shard -> Objects.equals(job.child(), shard.id())
+                                && (shard.leader() != null || shard.starting()));
     }
 
     private static Finding stoppedChild(ShardStatus status, ShardJob job) {

@@ -341,7 +341,8 @@ final class HttpConnection extends Connection {
         return endpoint == null
                 || (endpoint.permission() != Permission.BACKUP
                         && endpoint.permission() != Permission.MONITOR
-                        && !ServerEndpoints.isHealthCheck(endpoint));
+                        && !ServerEndpoints.isHealthCheck(endpoint)
+                        && !((Request) request).looksForMoves());
     }
 
     @Override

@@ -11,6 +11,8 @@ import dev.varve.server.net.TimedRequest;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.SizeLimits;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -47,6 +49,9 @@ record Request(
         implements TimedRequest {
 
     private static final int SHOWN_CHARACTERS_MAX = 60;
+
+    /** The prefix under which an import keeps the state of a move from Redis. */
+    private static final byte[] MOVES = "@redis-db/move/".getBytes(StandardCharsets.US_ASCII);
 
     /**
      * Finds the endpoint of a request and its sender, parses the parameters, and checks the rights for the keys in
@@ -173,7 +178,16 @@ record Request(
 
     @Override
     public OperationKind kind() {
-        return endpoint == null ? OperationKind.OTHER : endpoint.kind();
+        return endpoint == null || looksForMoves() ? OperationKind.OTHER : endpoint.kind();
+    }
+
+    /** The console and {@code varve doctor} list this prefix as a check. Like other probes, that is no load. */
+    boolean looksForMoves() {
+        return endpoint != null
+                && endpoint.kind() == OperationKind.RANGE
+                && head != null
+                && Arrays.equals(key, MOVES)
+                && head.query().unlessEmpty(QueryParameters.PREFIX, QueryParameters.PREFIX64) != null;
     }
 
     @Override

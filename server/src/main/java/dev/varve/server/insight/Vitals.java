@@ -51,6 +51,7 @@ record Vitals(
                     FILE_BYTES,
                     LIVE_BYTES,
                     KEPT_LOG_BYTES,
+                    RETIRED_BYTES,
                     FREE_BYTES,
                     HEAP_BYTES,
                     RESIDENT_BYTES,

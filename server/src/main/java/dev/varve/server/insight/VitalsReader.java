@@ -14,7 +14,6 @@ import dev.varve.storage.StoreStats;
 import java.lang.management.ManagementFactory;
 import java.util.EnumMap;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -75,23 +74,25 @@ public final class VitalsReader {
         ClusterView view = served.view();
         boolean leads = view.cluster() == null || view.node().equals(view.leader());
         vitals.gauges().put(HistorySeries.LEADER, leads ? 1.0 : 0.0);
-        List<Replica> replicas = served.replicas();
-        replicas.forEach(replica -> add(vitals.gauges(), HistorySeries.LAG, Math.max(0, replica.lag())));
         vitals.silentLags().putAll(SilentLags.of(view));
         Map<Integer, Sizes> now = new HashMap<>();
-        for (Replica replica : replicas) {
-            now.put(replica.store().state().shard(), sizes(replica.store(), vitals.nanos()));
-        }
-        sizes = now;
-        for (Sizes each : now.values()) {
+        for (Replica replica : served.replicas()) {
+            Sizes each = sizes(replica.store(), vitals.nanos());
+            now.put(replica.store().state().shard(), each);
+            boolean retired = replica.isRetired();
             StoreStats stats = each.stats;
             long delayNanos = stats.flushDelayNanos() + stats.mergeDelayNanos() + stats.spaceDelayNanos();
             add(vitals.counters(), HistorySeries.WRITTEN_BYTES, stats.bytesWritten());
             vitals.counters().merge(HistorySeries.WRITE_DELAY, delayNanos / 1e9, Double::sum);
             add(vitals.gauges(), HistorySeries.FILE_BYTES, stats.fileBytes());
-            add(vitals.gauges(), HistorySeries.LIVE_BYTES, stats.liveBytes());
-            add(vitals.gauges(), HistorySeries.KEPT_LOG_BYTES, each.keptLogBytes);
+            add(vitals.gauges(), HistorySeries.RETIRED_BYTES, retired ? stats.fileBytes() : 0);
+            if (!retired) {
+                add(vitals.gauges(), HistorySeries.LIVE_BYTES, stats.liveBytes());
+                add(vitals.gauges(), HistorySeries.KEPT_LOG_BYTES, each.keptLogBytes);
+                add(vitals.gauges(), HistorySeries.LAG, Math.max(0, replica.lag()));
+            }
         }
+        sizes = now;
     }
 
     private Sizes sizes(Store store, long nanos) {

@@ -14,10 +14,12 @@ import dev.varve.storage.io.WriteStalls;
  * The counters and sizes of one replica, at one moment.
  *
  * @param shard 0 for the root, and without shards
+ * @param retired true if a merge has retired its shard
  * @param stalls goes on counting after that moment
  */
 record ReplicaFigures(
         int shard,
+        boolean retired,
         boolean takesWrites,
         StoreStats store,
         WriteStalls stalls,
@@ -31,6 +33,7 @@ record ReplicaFigures(
         Store store = replica.store();
         return new ReplicaFigures(
                 store.state().shard(),
+                replica.isRetired(),
                 store.health().state() == Health.State.OK,
                 store.stats(),
                 store.state().log().stalls(),

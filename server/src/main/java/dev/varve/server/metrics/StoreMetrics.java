@@ -19,7 +19,7 @@ final class StoreMetrics {
         StoreStats node = sums.root().store();
         boolean ready = sums.all().allMatch(ReplicaFigures::takesWrites);
         long fileBytes = sums.sum(each -> each.store().fileBytes());
-        long liveBytes = sums.sum(each -> each.store().liveBytes());
+        long liveBytes = sums.sum(each -> each.retired() ? 0 : each.store().liveBytes());
         return List.of(
                 Snapshots.gauge("varve_ready", "1 if the store takes writes, else 0.", ready ? 1L : 0L),
                 Snapshots.gauge(

@@ -94,6 +94,18 @@ class ShardChecksTest {
     }
 
     @Test
+    void theFirstElectionAfterALongMergeIsNoError() {
+        List<Replica> replicas =
+                List.of(new Replica("a", "behind", GIB, -1, null), new Replica("b", "missing", 0, -1, null));
+        shards.add(new Shard(3, null, null, null, GIB, GIB, null, replicas, false, true));
+        merge("link", Duration.ofMinutes(2));
+        assertThat(found()).containsExactly("note shard-job");
+
+        shards.set(0, new Shard(3, null, null, null, GIB, GIB, replicas));
+        assertThat(found()).containsExactly("error shard-no-leader");
+    }
+
+    @Test
     void aRetiredShardIsAFindingOnlyIfItStays() {
         shard("a:leader", "b", "c");
         retired.add(new ShardStatus.Retired(shards.removeLast(), 3, "a backup needs it"));

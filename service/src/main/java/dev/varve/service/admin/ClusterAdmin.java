@@ -1,5 +1,6 @@
 package dev.varve.service.admin;
 
+import dev.varve.commands.Consistency;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ReplicaComparison;
@@ -171,7 +172,7 @@ public final class ClusterAdmin {
     // ---- Members ----
 
     /**
-     * Lets a node join the cluster.
+     * Lets a node join the cluster. After success, {@link #status} has the node as awaited, or as a member.
      *
      * @param votes false for a learner
      */
@@ -181,7 +182,24 @@ public final class ClusterAdmin {
             boolean votes,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
-        change(caller, votes ? MemberChange.ADD : MemberChange.ADD_LEARNER, node, deadlineNanos, callback);
+        change(caller, votes ? MemberChange.ADD : MemberChange.ADD_LEARNER, node, deadlineNanos, failure -> {
+            if (failure != null) {
+                callback.accept(failure);
+                return;
+            }
+            served.replica()
+                    .awaitCurrent(
+                            Consistency.LINEARIZABLE,
+                            deadlineNanos,
+                            behind -> callback.accept(
+                                    behind == null
+                                            ? null
+                                            : new ServiceException(
+                                                    ServiceException.Kind.OUTCOME_UNKNOWN,
+                                                    "'" + node
+                                                            + "' may join, but this node cannot tell whether it has: "
+                                                            + behind.getMessage())));
+        });
     }
 
     /** Removes a member. */

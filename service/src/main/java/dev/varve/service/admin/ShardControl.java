@@ -276,10 +276,12 @@ public final class ShardControl {
 
     // ---- Records for clients ----
 
-    private static ShardStatus of(ShardList list) {
+    private ShardStatus of(ShardList list) {
         return new ShardStatus(
                 list.replicas(),
-                list.shards().stream().map(ShardControl::of).toList(),
+                list.shards().stream()
+                        .map(shard -> of(shard, shards.newShards().isStarting(shard)))
+                        .toList(),
                 list.keptPrefixes().stream().map(ShownKey::shortened).toList(),
                 list.jobs().stream()
                         .map(each -> of(each.job(), each.doneBytes(), each.totalBytes(), each.waiting()))
@@ -287,8 +289,8 @@ public final class ShardControl {
                 list.nodes().stream().map(ShardControl::of).toList(),
                 list.replicas() == 0 ? null : of(list.balancing(), list.balancer()),
                 list.retired().stream()
-                        .map(old ->
-                                new ShardStatus.Retired(of(old.shard()), old.mergedInto(), unlessEmpty(old.waiting())))
+                        .map(old -> new ShardStatus.Retired(
+                                of(old.shard(), false), old.mergedInto(), unlessEmpty(old.waiting())))
                         .toList(),
                 list.gaps().stream().map(gap -> of(gap, list.retired())).toList());
     }
@@ -352,7 +354,7 @@ public final class ShardControl {
                         .toList());
     }
 
-    private static ShardStatus.Shard of(ShardList.Shard shard) {
+    private static ShardStatus.Shard of(ShardList.Shard shard, boolean starting) {
         return new ShardStatus.Shard(
                 shard.id(),
                 shown(shard.range().start()),
@@ -369,7 +371,8 @@ public final class ShardControl {
                                 replica.lag(),
                                 unlessEmpty(replica.trouble())))
                         .toList(),
-                shard.pinned());
+                shard.pinned(),
+                starting);
     }
 
     private static ShardJob of(Job job, long doneBytes, long totalBytes, String waiting) {

@@ -44,7 +44,10 @@ final class Statuses {
                 ClusterLevel.oldestVersion(view.level()),
                 view.members().stream().map(Statuses::of).toList(),
                 certificates,
-                sharded);
+                sharded,
+                view.awaited().stream()
+                        .map(each -> new ClusterStatus.Awaited(each.name(), each.learner()))
+                        .toList());
     }
 
     private static ClusterStatus.Member of(ClusterView.MemberView member) {

@@ -98,7 +98,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
             return this;
         }
 
-        Draft by(String name) {
+        Draft by(@Nullable String name) {
             user = name;
             return this;
         }
@@ -218,14 +218,19 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
     public void done(String user, String action, String target) {
         if (action.startsWith("user-") || action.startsWith("secret-")) {
             draft("user", action).by(user).about(target, null).record(userMessage(action, target));
-            return;
+        } else {
+            ofShards(user, action, target, true);
         }
-        switch (action) {
-            case "cluster-add" -> member(user, "add", target, " was added as a voter.");
-            case "cluster-add-learner" -> member(user, "add", target, " was added as a learner.");
-            case "cluster-promote" -> member(user, "promote", target, " became a voter.");
-            case "cluster-remove" -> member(user, "remove", target, " was removed from the cluster.");
-            default -> ofShards(user, action, target, true);
+    }
+
+    @Override
+    public void memberChanged(MemberEvent event, String member, @Nullable String user) {
+        switch (event) {
+            case JOINED_AS_VOTER -> member(user, "add", member, " joined as a voter.");
+            case JOINED_AS_LEARNER -> member(user, "add", member, " joined as a learner.");
+            case PROMOTED -> member(user, "promote", member, " became a voter.");
+            case REMOVED -> member(user, "remove", member, " was removed from the cluster.");
+            case WITHDRAWN -> member(user, "remove", member, " was removed before it had joined.");
         }
     }
 
@@ -304,7 +309,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
                         + (cancelled ? " was cancelled, because " + job.note() + "." : " is done."));
     }
 
-    private void member(String user, String action, String member, String predicate) {
+    private void member(@Nullable String user, String action, String member, String predicate) {
         draft("member", action).by(user).about(member, null).record(member + predicate);
     }
 

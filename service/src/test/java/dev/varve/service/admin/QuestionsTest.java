@@ -25,7 +25,7 @@ class QuestionsTest {
                 member("late", "h:4", true, true),
                 member("never-heard", null, false, false),
                 member("joining", "h:5", false, true));
-        ClusterView view = new ClusterView("c", "self", null, 1, 0, members, ClusterView.CatchUp.NONE);
+        ClusterView view = new ClusterView("c", "self", null, 1, 0, members, List.of(), ClusterView.CatchUp.NONE);
 
         Questions.Answers answers =
                 Questions.sort(Map.of("answers", new byte[1], "old", new byte[0], "starting", new byte[0]), view);
