@@ -1,9 +1,10 @@
 // The page Backups, and the undo of a deleted prefix.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { openDialog, paste, submit } from '../harness/actions.js';
 import { assertAccessible, eventually, startServer, test } from '../harness/index.js';
 import { VARVE } from '../harness/node.js';
@@ -79,6 +80,51 @@ test.both('Backups shows what can be restored, and the command for a moment', as
   await page.getByLabel('Moment to restore').fill(ago(10).slice(0, 17) + '01');
   await page.getByText('varve restore s3://other/kv').waitFor();
   await page.getByText('Add --s3-endpoint with the URL of db1.').waitFor();
+});
+
+test('Backups takes a listed time, and proposes the repository that reaches furthest', async ({ server, open }) => {
+  // The second backup lies in the hour that the clocks of Berlin repeat.
+  const times = ['2020-10-24T00:30:07.812Z', '2020-10-25T01:30:07.345Z'];
+  const nightly = { archive: null, archiver: undefined, periods: times.map((time) => ({ from: time, to: time })),
+    backups: times.map((time, n) => ({ name: `backup-${n}`, time, sizeBytes: 1000, spoiled: false })) };
+  await report(server, '/mnt/a-nightly', 0, nightly);
+  await report(server, '/mnt/live', 0);
+  await report(server, '/mnt/z-nightly', 60);
+  const page = await open('#/backups', { timezone: 'Europe/Berlin' });
+  const restores = (name, time = '') => page.getByText(`varve restore ${name} --data restored --to ${time}`).waitFor();
+  await restores('/mnt/live');
+  assert.equal(await page.locator('.tabs [aria-current]').innerText(), '/mnt/live');
+
+  await page.getByRole('link', { name: '/mnt/a-nightly' }).click();
+  await restores('/mnt/a-nightly', times[1]);
+  const periods = page.getByRole('table', { name: 'Periods that can be restored' });
+  const listed = (await periods.locator('td:first-child').allInnerTexts()).toReversed();
+  for (const [i, time] of times.entries()) {
+    await page.getByLabel('Moment to restore').fill(listed[i].replace(' ', 'T'));
+    await restores('/mnt/a-nightly', time);
+    assert.equal(await page.getByText('This moment cannot be restored').count(), 0);
+  }
+  await page.locator('.timeline span').last().dispatchEvent('click');
+  await page.waitForURL(/01(:|%3A)30/);
+
+  const other = await open(`#/backups?at=${times[0].replace('.812', '')}`);
+  await other.getByText(`varve restore /mnt/a-nightly --data restored --to ${times[0]}`).waitFor();
+});
+
+test('the command for the listed time of a real backup restores it', async ({ server, open }) => {
+  const directory = mkdtempSync(join(scratch, 'nightly-'));
+  await server.put('city', 'Turku');
+  await promisify(execFile)(VARVE, ['backup', 'create', join(directory, 'nightly'), '--url', server.url]);
+  const page = await open('#/backups');
+  const periods = page.getByRole('table', { name: 'Periods that can be restored' });
+  const listed = await periods.getByRole('cell').first().innerText();
+  await page.getByLabel('Moment to restore').fill('2020-01-01T00:00:01');
+  await page.getByText('This moment cannot be restored').waitFor();
+  await page.getByLabel('Moment to restore').fill(listed.replace(' ', 'T').replace(/:00$/, ''));
+  await page.getByText('This moment cannot be restored').waitFor({ state: 'hidden' });
+
+  await paste(server, page.getByRole('main'), 'restore', '', directory);
+  assert.ok(existsSync(join(directory, 'restored')));
 });
 
 test('the dialog of a delete says what a backup can undo', async ({ server, open }) => {

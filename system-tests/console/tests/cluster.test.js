@@ -61,6 +61,32 @@ test.cluster('Cluster transfers leadership and compares the nodes', async ({ ser
   await assertAccessible(page);
 });
 
+test.cluster('a node that does not run is awaited, and a member is not added again', async ({ server, open }) => {
+  const events = async () => (await server.json('/v1/admin/events?kind=member&limit=1000')).events;
+  const page = await open('#/cluster');
+  async function add(id, result) {
+    await page.getByRole('button', { name: 'Add a node' }).click();
+    await page.getByLabel('Node id').fill(id);
+    assert.ok((await run(page, server, 'varve')).startsWith(result));
+    await confirm(page, 'Add');
+    await page.locator('#toast').getByText(result).waitFor();
+  }
+  const before = await events();
+  await add('n2', 'n2 is a member already.');
+  await add('typo', 'typo is awaited');
+  await shows(page, 'typo', 'awaited');
+  await assertAccessible(page);
+  assert.deepEqual(await events(), before);
+
+  const overview = await open('#/overview');
+  await overview.locator('.health').getByText('typo was added, but has not joined.').waitFor();
+  await overview.getByRole('row', { name: 'typo awaited' }).waitFor();
+
+  await page.getByRole('button', { name: 'Remove: typo' }).click();
+  await confirm(page, 'Remove');
+  await node(page, 'typo').waitFor({ state: 'detached' });
+});
+
 test.cluster('Cluster adds a learner, promotes it, and removes it', async ({ server, open }) => {
   const started = server.startNode('n4');
   const page = await open('#/cluster');
@@ -72,6 +98,8 @@ test.cluster('Cluster adds a learner, promotes it, and removes it', async ({ ser
   await started;
   await confirm(page, 'Add');
   await shows(page, 'n4', 'learner');
+  const events = await open('#/events?kind=member');
+  await events.getByRole('row', { name: /n4 joined as a learner\. By ann/ }).waitFor();
 
   await page.getByRole('button', { name: 'Promote: n4' }).press('Enter');
   await confirm(page, 'Promote');

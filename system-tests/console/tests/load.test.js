@@ -53,6 +53,19 @@ test.both('Load shows where the time of a slow request went', async ({ server, o
   assert.match(await page.evaluate(() => document.activeElement.closest('tr').innerText), /late\/a/);
 });
 
+test('Load leaves out the probe of Overview', async ({ server, open }) => {
+  const page = await open('#/users');
+  const probed = page.waitForResponse(/v1\/keys\?prefix=.*redis-db/);
+  await page.getByRole('link', { name: 'Overview' }).click();
+  const { pathname, search } = new URL((await probed).url());
+  for (let i = 0; i < 300; i++) await server.call('GET', pathname + search); // Requests may be sampled.
+  await page.goto(`${server.url}/console/#/load?window=5m`);
+
+  await page.getByRole('heading', { name: 'Busiest keys' }).waitFor();
+  assert.doesNotMatch(await page.getByRole('main').innerText(), /redis-db\/move/);
+  assert.doesNotMatch(JSON.stringify(await server.json('/v1/admin/top')), /redis-db\/move/);
+});
+
 test('Load does not describe a forwarded write as an election', async ({ open }) => {
   const page = await open('#/keys');
   const request = {

@@ -1,11 +1,9 @@
 // How the console reaches a browser: directly, from its cache, and through a proxy.
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import http from 'node:http';
 import { REMOTE_NAME } from '../harness/browser.js';
 import { HOST } from '../harness/clients.js';
 import { eventually, test } from '../harness/index.js';
-import { freePort } from '../harness/node.js';
+import { startProxy } from '../harness/proxy.js';
 
 test.both('a browser that asks for / gets the console', async ({ server, open }) => {
   const page = await open();
@@ -32,28 +30,10 @@ test('the harness notices markup, inline code, errors and other hosts', async ({
   faults.length = 0;
 });
 
-/** Serves the server under `/varve` and replaces `Host`, as nginx's `proxy_pass` does. */
-async function startProxy(target) {
-  const proxy = http.createServer((request, answer) => {
-    if (!request.url.startsWith('/varve/')) return answer.writeHead(404).end();
-    const headers = { ...request.headers, host: new URL(target).host };
-    const forwarded = http.request(target + request.url.slice('/varve'.length), { method: request.method, headers });
-    forwarded.on('response', (reply) => reply.pipe(answer.writeHead(reply.statusCode, reply.headers)));
-    forwarded.on('error', () => answer.destroy());
-    answer.on('close', () => forwarded.destroy());
-    request.pipe(forwarded);
-  });
-  await once(proxy.listen(await freePort(), HOST), 'listening');
-  return proxy;
-}
-
 test('the console works behind a proxy on plain HTTP, under a path', async ({ server, open, atEnd }) => {
-  const proxy = await startProxy(server.url);
-  atEnd(() => {
-    proxy.close();
-    proxy.closeAllConnections();
-  });
-  const url = `http://${REMOTE_NAME}:${proxy.address().port}/varve`;
+  const proxy = await startProxy(server, { prefix: '/varve' });
+  atEnd(proxy.stop);
+  const url = proxy.url(REMOTE_NAME);
   const page = await open('', { node: { url } });
   const missing = [];
   page.on('response', (answer) => answer.status() === 404 && missing.push(answer.url()));

@@ -123,11 +123,20 @@ async function replaceLostReplicas(server, page, lost, spare) {
 }
 
 async function mergeShards(server, page) {
+  await page.locator('.health').evaluate((verdict) => {
+    globalThis.verdicts = [];
+    new MutationObserver(() => globalThis.verdicts.push(verdict.textContent))
+      .observe(verdict, { subtree: true, childList: true, characterData: true });
+  });
   await confirm(await openDialog(page, 'Merge: shard 3'), 'Merge');
   await settled(server, 2);
   await row(page, 'Jobs', /Merge shards [23] and [23] into shard 4/).getByText('done', { exact: true }).waitFor();
   await row(page, 'Shards by node', '4 start pinned from m').waitFor();
   await row(page, 'Retired shards', /^3 was merged into shard 4/).waitFor();
+  assert.doesNotMatch(String(await page.evaluate(() => globalThis.verdicts)), /unavailable/);
+
+  await go(page, 'Storage');
+  await page.getByRole('link', { name: 'Show the retired shards' }).waitFor();
 }
 
 test.sharded('an operator mends a move, a busy shard and lost replicas, and merges', async ({ server, open }) => {

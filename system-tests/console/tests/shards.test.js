@@ -32,6 +32,27 @@ test('Shards draws each replica on its node, with sizes, load and jobs', async (
   await assertAccessible(page);
 });
 
+test('the new shard of a merge is no outage while it starts', async ({ server, open }) => {
+  const scene = new Scene(3, ['m']);
+  const merged = Object.assign(scene.status.shards[1], { leader: null, starting: true });
+  ['behind', 'missing', 'opening'].forEach((state, i) => (merged.replicas[i].state = state));
+  scene.addJob({ kind: 'merge', step: 'link', shard: 7, partner: 8, child: 2 });
+  const page = await scene.show(await open('#/users'));
+  await says(page, 'Job 1 is starting shard 2.');
+  await page.getByRole('row', { name: /Merge shards 7 and 8.*Starting the new shard/ }).waitFor();
+  assert.equal(await problems(page).count(), 0);
+  assert.doesNotMatch((await tiles(rows(page).nth(1))).join(), /lost/);
+
+  const cluster = { ...await server.json('/v1/cluster'), sharded: true };
+  await page.route(/v1\/cluster\?/, (route) => route.fulfill({ json: cluster }));
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await says(page, 'The server is healthy.');
+
+  delete merged.starting;
+  await page.getByRole('link', { name: 'Shards', exact: true }).click();
+  await says(page, 'Shard 2 has no leader, so its keys are unavailable.');
+});
+
 test('Shards shows merges, reasons, pins and retired shards, and begins and cancels a merge', async ({ open }) => {
   const scene = new Scene(4, ['d', 'h', 'm', 't']);
   const { shards } = scene.status;

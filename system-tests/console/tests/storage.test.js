@@ -100,6 +100,27 @@ test('Storage tells the log that is kept on purpose from dead bytes', async ({ o
   await shows(/^2\.0 KiB,–,30\.0 KiB$/);
 });
 
+test('the files of a node add up in Storage, with those of retired shards', async ({ open }) => {
+  const page = await open('#/users');
+  const sizes = { fileBytes: 100, retiredBytes: 60, liveBytes: 30, keptLogBytes: 5 };
+  const node = (name, all) => ({
+    node: name, times: [2 ** 32], series: Object.entries(all).map(([series, n]) => ({ name: series, values: [n] })),
+  });
+  const compressed = { ...sizes, retiredBytes: 0, liveBytes: 900 };
+  await page.route(/admin\/history/, (route) =>
+    route.fulfill({ json: { missing: [], nodes: [node('n1', sizes), node('n2', compressed)] } }));
+  await page.route(/v1\/cluster\?/, async (route) =>
+    route.fulfill({ json: { ...await (await route.fetch()).json(), sharded: true } }));
+  await page.getByRole('link', { name: 'Storage' }).click();
+
+  const rows = page.getByRole('table', { name: 'Live and dead bytes' }).getByRole('row');
+  await eventually(async () => assert.deepEqual((await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' ')), [
+    'Node Live Kept log Dead Retired All files Free disk',
+    'n1 ≤ 30 B ≤ 5 B ≥ 10 B 60 B 100 B –', 'n2 ≤ 100 B ≤ 5 B ≥ 0 B 0 B 100 B –']));
+  await page.getByRole('link', { name: 'Show the retired shards' }).waitFor();
+  await assertAccessible(page);
+});
+
 test.both('Storage starts a scrub', async ({ server, open }) => {
   const passes = async () => (await server.json('/v1/admin/damage')).passes;
   const before = await passes();

@@ -3,6 +3,7 @@ import { base, events, secret, send, setSecret } from './lib/api.js';
 import { toBytes } from './lib/bytes.js';
 import { byId, h, render } from './lib/dom.js';
 import { dateTime, zone } from './lib/format.js';
+import { otherNodes } from './lib/peers.js';
 import { identify, logIn, loginForm, may, needs, user } from './lib/session.js';
 import { button, dismissDialogs, note } from './lib/ui.js';
 import { View, address, href } from './lib/view.js';
@@ -75,16 +76,21 @@ function open({ login, reason, focus, changed } = {}) {
 }
 
 let probe = 0;
+let offlineSince = '';
+const showOffline = () => render(byId('offline'), probe > 0 && note('bad',
+  h('strong', null, `${new URL(base).host} does not answer`),
+  ` since ${offlineSince}. This page keeps its last data, and continues when the node is back.`, otherNodes()));
+addEventListener('hashchange', showOffline);
 events.addEventListener('offline', () => {
   if (probe) return;
   probe = setInterval(() => document.hidden || send({ path: 'livez' }).catch(() => {}), 2000);
-  render(byId('offline'), note('bad', h('strong', null, `${new URL(base).host} does not answer`),
-    ` since ${dateTime(Date.now()).slice(11)}. This page keeps its last data, and continues when the node is back.`));
+  offlineSince = dateTime(Date.now()).slice(11);
+  showOffline();
 });
 events.addEventListener('online', () => {
   clearInterval(probe);
   probe = 0;
-  render(byId('offline'));
+  showOffline();
 });
 events.addEventListener('user', () => {
   known = false;

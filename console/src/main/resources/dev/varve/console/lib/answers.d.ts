@@ -25,6 +25,7 @@ export interface Cluster {
   level: number;
   oldestVersion: string;
   members: Member[];
+  awaited?: { id: string; learner: boolean }[];
   sharded?: boolean;
   certificates: { id: string; port: string; expires: string; expired: boolean }[];
 }
@@ -211,6 +212,7 @@ export interface Shard {
   dataBytes?: number | null;
   replicas: Replica[];
   pinned?: boolean;
+  starting?: boolean;
 }
 
 export interface RetiredShard extends Shard {

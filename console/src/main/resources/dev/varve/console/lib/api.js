@@ -68,7 +68,7 @@ async function exchange(call, read) {
     });
     const problem = response.ok ? {} : await response.json().catch(() => ({}));
     if (response.status >= 500 && !problem.code) throw new Error('a gateway answered');
-    events.dispatchEvent(new Event('online'));
+    events.dispatchEvent(new CustomEvent('online', { detail: response.headers }));
     if (response.ok) return await read(response);
     if (response.status === 401 && token && token === secret()) events.dispatchEvent(new Event('refused'));
     else if ([401, 403].includes(response.status) && call.path !== 'v1/whoami') {

@@ -14,8 +14,21 @@ export const micros = (n) => duration(n / 1000);
 export const bar = (...parts) => h('div', 'bar', parts.map(([share, color]) =>
   share > 0 && h('span', { style: { width: `${share * 100}%`, '--color': `var(--c${color})` } })));
 
+/** Whether a node was added, but does not answer and has not joined. @param {Cluster} cluster @param {string} id */
+export const isAwaited = ({ awaited = [], members }, id) =>
+  awaited.some((node) => node.id === id) && !members.some((member) => member.id === id && member.reachable);
+
+/** The members, and then the awaited nodes. @param {Cluster} cluster @returns {Member[]} */
+export const allNodes = (cluster) => [
+  ...cluster.members.filter(({ id }) => !isAwaited(cluster, id)),
+  ...(cluster.awaited ?? []).filter(({ id }) => isAwaited(cluster, id)).map(({ id }) => ({
+    id, http: null, role: 'unknown', voter: false, learner: false, reachable: false, lag: 0, trouble: null,
+    version: null,
+  }))];
+
 /** @param {Cluster} cluster @param {Member} member */
 export function role(cluster, member) {
+  if (isAwaited(cluster, member.id)) return badge('warn', 'awaited');
   if (!member.reachable) return badge('bad', 'unreachable');
   if (!cluster.cluster) return badge('good', 'single server');
   if (member.id === cluster.leader) return badge('good', cluster.sharded ? 'root leader' : 'leader');

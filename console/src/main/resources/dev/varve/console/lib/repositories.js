@@ -8,6 +8,13 @@ import { h } from './dom.js';
 /** The last moment that can be restored, if there is one. @param {Repository} repository */
 export const reach = (repository) => repository.periods.at(-1)?.to;
 
+/**
+ * The repositories that can restore something. The first one reaches furthest.
+ * @param {Repository[]} repositories
+ */
+export const byReach = (repositories) =>
+  repositories.filter(reach).sort((a, b) => Date.parse(String(reach(b))) - Date.parse(String(reach(a))));
+
 /** The word for a repository in a command. Commands of 0.3.0 report none. @param {Repository} [repository] */
 export const locationOf = (repository) => repository?.repository?.location.replace(/^(?=[-@])/, './') ?? 'REPOSITORY';
 

@@ -43,9 +43,12 @@ export function shardsHave(shards) {
     : `Shards ${listed(shards.map(({ id }) => id).sort((a, b) => a - b).map(String))} have`;
 }
 
+/** The first election of a new shard is a step of its job, and no outage. @param {Shard} shard */
+export const isStopped = ({ leader, starting }) => !leader && !starting;
+
 /** Says which shards have no leader; empty if all have one. @param {Shard[]} shards */
 export function leaderless(shards) {
-  const stopped = shards.filter(({ leader }) => !leader);
+  const stopped = shards.filter(isStopped);
   return stopped.length === 0 ? ''
     : `${shardsHave(stopped)} no leader, so ${stopped.length === 1 ? 'its' : 'their'} keys are unavailable.`;
 }

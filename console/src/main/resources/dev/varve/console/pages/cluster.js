@@ -1,10 +1,10 @@
 // Cluster: the nodes, and changes of the members.
 import { History } from '../lib/history.js';
-import { bar, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
+import { allNodes, bar, findings, isAwaited, known, lag, micros, role, tone } from '../lib/nodes.js';
 import { NO_ROOT_LEADER } from '../lib/shards.js';
 import {
   badge, button, card, count, dateTime, dialog, empty, facts, field, h, json, may, needs, note, plural, problem,
-  relative, render, size, table, toast,
+  relative, render, size, table,
 } from './keys/frame.js';
 /** @import { Cluster, Comparison, Findings, Member } from '../lib/answers.js' */
 
@@ -13,6 +13,10 @@ export const right = 'monitor';
 /** @param {string} path @param {Query} query @param {string[]} words */
 const change = (path, query, words, method = 'POST') =>
   ({ call: { method, path: `v1/cluster/${path}`, query }, varve: ['cluster', ...words] });
+
+/** The status shows no vote for a member that has never answered. @param {Cluster} c @param {string} id */
+const added = (c, id) => (c.members.some((m) => m.id === id && (m.voter || m.learner || !m.reachable))
+  && !isAwaited(c, id) ? `${id} is a member already.` : `${id} is awaited. It joins when it runs and has caught up.`);
 
 /** @param {Comparison} c @param {string} label */
 const digests = (c, label) => [
@@ -48,10 +52,9 @@ export function show(view) {
   let changed = 0;
   const history = new History(view);
 
-  /** @param {Parameters<typeof dialog>[0]} options @param {string} done */
+  /** @param {Parameters<typeof dialog>[0]} options @param {(answer: Cluster) => string} done */
   async function act(options, done) {
-    if (!await dialog({ ...options, run: ({ call }) => json(call) })) return;
-    toast(done);
+    if (!await dialog({ ...options, run: ({ call }) => json(call).then(done) })) return;
     changed = Date.now();
     refresh();
   }
@@ -66,7 +69,7 @@ export function show(view) {
         : 'As a learner, which has all data but does not vote')],
     action: () => change('members', { id: id.value.trim(), learner: learner.checked },
       ['add', id.value.trim(), ...(learner.checked ? ['--learner'] : [])]),
-    }, 'The node may join now. It becomes a member when it has caught up.');
+    }, (answer) => added(answer, id.value.trim()));
   }
 
   /** @param {Cluster} c @param {Member} m */
@@ -78,8 +81,13 @@ export function show(view) {
     const offer = (submit, title, text, action, danger = false) => h('button', {
       key: submit, class: danger ? 'small danger' : 'small', 'aria-label': `${submit}: ${id}`,
       onclick: () => act({ title, submit, danger, body: h('div', 'stack', text), action: () => action },
-        `${title}: accepted.`),
+        () => `${title}: accepted.`),
     }, submit);
+    const remove = change('members', { id }, ['remove', id], 'DELETE');
+    if (isAwaited(c, id)) {
+      return h('div', 'row', offer('Remove', `Remove ${id}`,
+        h('p', null, `${id} has not joined. After this, it cannot join until it is added again.`), remove, true));
+    }
     return h('div', 'row',
       c.leader && m.voter && m.reachable && id !== c.leader && offer('Make leader', `Transfer leadership to ${id}`,
         c.sharded ? 'The node then leads the root. The shards keep their own leaders.'
@@ -94,7 +102,7 @@ export function show(view) {
         running * 2 <= voters.length
           && note('bad', `Too few of them are reachable: the ${c.sharded ? 'root' : 'cluster'} would stop.`),
         id === c.node && note('warn', 'This node serves the console. Continue on another node afterwards.'),
-      ], change('members', { id }, ['remove', id], 'DELETE'), true));
+      ], remove, true));
   }
 
   /** @param {Cluster} c @param {Member} m */
@@ -104,8 +112,10 @@ export function show(view) {
     return h('li', { key: m.id, class: m.id === c.leader ? 'leader' : m.reachable ? '' : 'away' }, h('div', 'card',
       h('div', null, h('div', 'head', h('h2', null, m.id), role(c, m)),
         h('small', null, m.http, m.id === c.node && ' · serves this console')),
-      facts([['Lag', lag(history, m)], ['Fsync', known(syncMicros, micros)],
-        ['Version', m.version ?? '–']]),
+      isAwaited(c, m.id)
+        ? h('p', null, 'Start it with an empty directory, ', h('code', null, `--node-id ${m.id}`), ', and a member in ',
+          h('code', null, '--peers'), '.')
+        : facts([['Lag', lag(history, m)], ['Fsync', known(syncMicros, micros)], ['Version', m.version ?? '–']]),
       !!totalBytes && h('div', null, bar([1 - Number(freeBytes) / totalBytes, 0]),
         h('small', null, `Disk: ${size(Number(freeBytes))} free of ${size(totalBytes)}`)),
       worst ? note(tone(worst), worst.message) : m.trouble && note('warn', m.trouble),
@@ -128,7 +138,7 @@ export function show(view) {
         h('a', { href: '#/shards' }, 'Each shard'), ' has its own.'),
       findings(general)),
       h('ul', { class: c.leader ? 'nodes led' : 'nodes', 'aria-label': 'Nodes' },
-        [...c.members].sort((a, b) => +(b.id === c.leader) - +(a.id === c.leader)).map((m) => node(c, m))),
+        allNodes(c).sort((a, b) => +(b.id === c.leader) - +(a.id === c.leader)).map((m) => node(c, m))),
       !c.cluster ? empty('This is a single server. To found a cluster with its data, restart it with --raft, --peers '
         + 'and --bootstrap.') : !may('admin') && needs('admin', 'Changing or comparing the nodes'),
       c.certificates.length > 0 && card('Certificates', null, table('Certificates', [

@@ -1,7 +1,7 @@
 // Overview: health, charts, events, nodes and findings.
 import { chart } from '../lib/chart.js';
 import { History } from '../lib/history.js';
-import { absent, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
+import { absent, allNodes, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
 import { rates } from '../lib/rates.js';
 import { card, count, decimal, duration, empty, h, member, note, percent, render, size, table } from './keys/frame.js';
 import { health } from './overview/health.js';
@@ -94,7 +94,7 @@ export function show(view) {
       ['Lag', (m) => lag(past, m), 'num wide'],
       ['Fsync', (m) => known(measured(m.id)?.syncMicros, micros), 'num'],
       ['Free disk', (m) => known(measured(m.id)?.freeBytes, size), 'num'],
-    ], c.members, (m) => m.id)),
+    ], allNodes(c), (m) => m.id)),
     card('Findings', null, all.length ? findings(all) : empty('The checks found no problem.')));
   }
 

@@ -3,7 +3,7 @@ import { h, render } from '../lib/dom.js';
 import { count, percent, plural, size } from '../lib/format.js';
 import { absent } from '../lib/nodes.js';
 import { may, needs } from '../lib/session.js';
-import { isRunning } from '../lib/shards.js';
+import { isRunning, jobOf } from '../lib/shards.js';
 import { badge, card, empty, facts } from '../lib/ui.js';
 import { Actions } from './shards/actions.js';
 import { Stalls, jobsCard } from './shards/jobs.js';
@@ -19,9 +19,11 @@ const TROUBLES_MAX = 10;
 const SEVERITIES = { bad: 'error', warn: 'warning', '': 'note' };
 
 /** Returns the tone and the text of the first sentence. @param {Shards} status @param {Trouble[]} found */
-function verdict({ shards }, [first, ...others]) {
+function verdict({ shards, jobs }, [first, ...others]) {
   const more = others.filter(({ tone }) => tone);
   if (first) return [first.tone, [first.message, more.length > 0 && ` And ${plural(more.length, 'more problem')}.`]];
+  const job = shards.filter(({ starting }) => starting).map((shard) => jobOf(shard, jobs)).find(Boolean);
+  if (job) return ['good', `Job ${job.number} is starting shard ${job.child}.`];
   return ['good', `${shards.length === 1 ? 'The shard has' : 'Each shard has'} a leader, and no replica is lost.`];
 }
 

@@ -2,7 +2,7 @@
 import { json } from '../../lib/api.js';
 import { h } from '../../lib/dom.js';
 import { dateTime } from '../../lib/format.js';
-import { locationOf, reach, repositoryCommand, thisServer, whereToRun } from '../../lib/repositories.js';
+import { byReach, locationOf, reach, repositoryCommand, thisServer, whereToRun } from '../../lib/repositories.js';
 import { may } from '../../lib/session.js';
 import { note } from '../../lib/ui.js';
 import { prefixWords } from './frame.js';
@@ -20,8 +20,7 @@ export async function bestRepository(signal) {
   const status = may('monitor') && await json({ path: 'v1/backup/status', query: { nodes: 'all' }, signal })
     .catch(() => false);
   if (!status) return undefined;
-  return status.repositories.filter(reach)
-    .sort((a, b) => Date.parse(String(reach(b))) - Date.parse(String(reach(a))))[0] ?? null;
+  return byReach(status.repositories)[0] ?? null;
 }
 
 /** @param {Repository} repository */

@@ -1,6 +1,6 @@
 // The first sentence of the overview: the worst problem, and what it means for clients.
 import { count, listed, plural } from '../../lib/format.js';
-import { tone } from '../../lib/nodes.js';
+import { isAwaited, tone } from '../../lib/nodes.js';
 import { NO_ROOT_LEADER, leaderless, spareReplicas } from '../../lib/shards.js';
 /** @import { Cluster, Finding, Job, Member, Shard } from '../../lib/answers.js' */
 
@@ -34,7 +34,8 @@ function outage({ cluster, leader, sharded }, shards) {
  * @param {Cluster} status @param {Finding[]} found the worst first @param {Shard[]} shards @param {Job[]} jobs
  */
 export function health(status, found, shards = [], jobs = []) {
-  const { cluster, leader, members } = status;
+  const { cluster, leader } = status;
+  const members = status.members.filter(({ id }) => !isAwaited(status, id));
   const sharded = shards.length > 0;
   const silent = members.filter((m) => !m.reachable);
   const problems = found.filter((f) => tone(f) && !(f.id === 'silent-node' && silent.some((m) => m.id === f.node)));
@@ -43,7 +44,8 @@ export function health(status, found, shards = [], jobs = []) {
   const [first] = problems;
   if (outage(status, shards)) return ['bad', (silent.length ? `${doNotAnswer(silent)} ` : '') + outage(status, shards)];
   if (silent.length && first?.severity !== 'error') {
-    const spare = sharded ? Math.min(...shards.map((shard) => spareReplicas(shard, jobs))) : spareVoters(members);
+    const spares = shards.filter(({ starting }) => !starting).map((shard) => spareReplicas(shard, jobs));
+    const spare = spares.length > 0 ? Math.min(...spares) : spareVoters(members);
     return [spare < 0 ? 'bad' : 'warn', `${doNotAnswer(silent)} ${outlook(spare, sharded)}${more(problems.length)}`];
   }
   if (first) return [tone(first), first.message + more(problems.length - 1 + silent.length)];

@@ -20,8 +20,9 @@ const TILES = {
 };
 
 /** @param {Shard} shard @param {Replica} replica @returns {keyof TILES} */
-function meaning({ leader }, replica) {
+function meaning({ leader, starting }, replica) {
   const { state } = replica;
+  if (starting && state === 'missing') return 'catches up';
   if (isLost(replica)) return state === 'silent' ? 'is away' : 'is lost';
   if (state === 'leaving') return 'leaves';
   if (!leader && (state === 'follower' || state === 'behind')) return 'waits for a leader';

@@ -2,7 +2,9 @@
 import { h } from '../../lib/dom.js';
 import { duration, percent } from '../../lib/format.js';
 import { withCommands } from '../../lib/nodes.js';
-import { isCancellable, isRunning, jobOf, leaderless, members, shardsHave, spareReplicas } from '../../lib/shards.js';
+import {
+  isCancellable, isRunning, isStopped, jobOf, leaderless, members, shardsHave, spareReplicas,
+} from '../../lib/shards.js';
 import { href } from '../../lib/view.js';
 import { targets } from './actions.js';
 import { purpose } from './jobs.js';
@@ -33,7 +35,7 @@ const FREE_SHARE = 0.2;
 
 /** Whether `outages` needs the findings. @param {Shards} status */
 export const hasOutage = ({ shards, retired = [], gaps = [] }) =>
-  gaps.length > 0 || [...shards, ...retired].some((shard) => !shard.leader);
+  gaps.length > 0 || [...shards, ...retired].some(isStopped);
 
 /** @param {Finding[]} found @returns {Child} */
 function remedies(found) {
@@ -109,7 +111,7 @@ function silent(node, actions) {
 }
 
 /** The nodes of a split or merge start its new shard one by one. @param {Shard} shard @param {Shards} status */
-const isNew = (shard, { jobs }) => jobs.some((job) => isRunning(job) && job.child === shard.id);
+const isNew = (shard, { jobs }) => shard.starting || jobs.some((job) => isRunning(job) && job.child === shard.id);
 
 /** @param {Shard} shard @param {Shards} status */
 const isRefilled = (shard, { jobs }) =>
@@ -130,7 +132,7 @@ const broken = (shard, actions) => members(shard, actions.status.jobs)
 /** A restore or a recovery leaves one replica of a shard. @param {Actions} actions @returns {Trouble[]} */
 function scarce(actions) {
   const { shards, replicas, jobs, balancer } = actions.status;
-  const hit = shards.filter((shard) => members(shard, jobs).length < replicas);
+  const hit = shards.filter((shard) => !shard.starting && members(shard, jobs).length < replicas);
   const paused = !!balancer?.paused;
   const stopped = isRootDown(actions.status) || hit.some((shard) => !shard.leader);
   return hit.length ? [{ key: 'scarce', tone: 'warn', message: `${shardsHave(hit)} fewer than ${replicas} replicas.`,
