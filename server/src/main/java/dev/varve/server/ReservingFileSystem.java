@@ -14,27 +14,22 @@ final class ReservingFileSystem implements FileSystem {
     private final FileSystem files;
     private final Runnable makeRoom;
 
-    private ReservingFileSystem(FileSystem files, Runnable makeRoom) {
+    /** @param makeRoom runs before anything is opened */
+    ReservingFileSystem(FileSystem files, Runnable makeRoom) {
         this.files = files;
         this.makeRoom = makeRoom;
-    }
-
-    /** Returns an environment whose file system runs {@code makeRoom} before it opens anything. */
-    static Environment in(Environment environment, Runnable makeRoom) {
-        return new Environment(
-                new ReservingFileSystem(environment.files(), makeRoom),
-                environment.ticker(),
-                environment.wallClock(),
-                environment.random(),
-                environment.heapBytes(),
-                environment.witness(),
-                environment.allocator());
     }
 
     @Override
     public StoreFile create(Path file) throws IOException {
         makeRoom.run();
         return files.create(file);
+    }
+
+    @Override
+    public StoreFile create(Path file, Guard guard) throws IOException {
+        makeRoom.run();
+        return files.create(file, guard);
     }
 
     @Override
@@ -72,6 +67,11 @@ final class ReservingFileSystem implements FileSystem {
     }
 
     @Override
+    public Object identity(Path path) throws IOException {
+        return files.identity(path);
+    }
+
+    @Override
     public List<String> list(Path directory) throws IOException {
         makeRoom.run();
         return files.list(directory);
@@ -99,6 +99,12 @@ final class ReservingFileSystem implements FileSystem {
     }
 
     @Override
+    public void delete(Path file, Guard guard) throws IOException {
+        makeRoom.run();
+        files.delete(file, guard);
+    }
+
+    @Override
     public boolean countsReferences(Path file) {
         return files.countsReferences(file);
     }
@@ -111,6 +117,12 @@ final class ReservingFileSystem implements FileSystem {
     @Override
     public void rename(Path from, Path to) throws IOException {
         files.rename(from, to);
+    }
+
+    @Override
+    public void rename(Path from, Path to, Guard guard) throws IOException {
+        makeRoom.run();
+        files.rename(from, to, guard);
     }
 
     @Override

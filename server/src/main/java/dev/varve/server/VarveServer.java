@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.storage.io.OwnedFiles;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
@@ -144,9 +145,10 @@ public final class VarveServer implements AutoCloseable {
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
         Scripts redis = scripts(options, environment);
-        Journal journal = new Journal(environment, options.data(), options.nodeId());
+        OwnedFiles files = OwnedFiles.of(environment.files(), options.data());
+        Journal journal = new Journal(environment.with(files), options.data(), options.nodeId());
         LongKeys longKeys =
-                holdsLongKeys && options.cluster() != null ? new LongKeys(environment.files(), options.data()) : null;
+                holdsLongKeys && options.cluster() != null ? new LongKeys(files, options.data()) : null;
         NodeProfile profile = new NodeProfile(
                 options.maxLevel(),
                 certificates::inUse,
@@ -171,7 +173,7 @@ public final class VarveServer implements AutoCloseable {
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
-            Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
+            Environment ofStore = environment.with(files.over(new ReservingFileSystem(environment.files(), ports.loops()::makeRoomForFile)));
             Consumer<ShardHost> shards = host -> Shards.install(
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);

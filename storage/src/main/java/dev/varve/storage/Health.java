@@ -16,7 +16,10 @@ public record Health(State state, String detail) {
         DISK_FULL,
         /** Tables cannot be written: writes are refused until they can, reads go on. */
         BLOCKED,
-        /** The log or the manifest failed: writes are refused until the store is opened again, reads go on. */
+        /**
+         * The log or the manifest failed, or the directory was moved: writes are refused until the store is opened
+         * again, reads go on.
+         */
         LOG_FAILED,
         /** The store has been closed. */
         CLOSED

@@ -555,6 +555,7 @@ public class Store implements AutoCloseable {
         }
         try {
             writer.close();
+            state.checkDirectory();
             if (state.failure() == null) {
                 state.closeInOrder();
             }

@@ -31,8 +31,8 @@ public sealed class StoreException extends RuntimeException permits CompactedExc
         /** Writers are ahead of the disk and the deadline or queue bound was met. Nothing was written. */
         OVERLOADED,
         /**
-         * A write or an fsync of the log or the manifest failed earlier. The store writes nothing more until it is
-         * opened again. Reads go on.
+         * A write or an fsync of the log or the manifest failed earlier, or the store's directory was moved,
+         * replaced or deleted. The store writes nothing more until it is opened again. Reads go on.
          */
         LOG_FAILED,
         /** The write or fsync of this change failed. The change may be there or not after the store is opened again. */

@@ -1,5 +1,6 @@
 package dev.varve.storage;
 
+import dev.varve.storage.io.DirectoryLostException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.files.UnusableDirectoryException;
@@ -74,7 +75,7 @@ final class StoreFailures {
         if (e instanceof OutcomeUnknownException) {
             return new StoreException(Kind.OUTCOME_UNKNOWN, IoErrors.describe(e), e);
         }
-        if (e instanceof LogFailedException) {
+        if (e instanceof LogFailedException || e instanceof DirectoryLostException) {
             return logFailed(e);
         }
         if (e instanceof NoMemoryException) {
@@ -89,6 +90,13 @@ final class StoreFailures {
     }
 
     static StoreException logFailed(IOException cause) {
+        if ((cause instanceof LogFailedException ? cause.getCause() : cause) instanceof DirectoryLostException lost) {
+            return new StoreException(
+                    Kind.LOG_FAILED,
+                    "nothing can be written, because " + lost.getMessage()
+                            + ". Stop the program, put the directory that it should use in that place, and restart",
+                    cause);
+        }
         return new StoreException(
                 Kind.LOG_FAILED,
                 "the disk failed while the log was written, so that nothing can be written until the store is opened"

@@ -1,5 +1,6 @@
 package dev.varve.testkit;
 
+import dev.varve.storage.io.FileSystem.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -58,7 +59,7 @@ class DeletedFilesTest {
         try (StoreFile file = files.create(path)) {
             file.preallocate(sizeBytes);
         }
-        deleted.delete(path, STORE);
+        deleted.delete(path, STORE, Guard.NONE);
     }
 
     private void stepToEnd() {
@@ -84,7 +85,7 @@ class DeletedFilesTest {
 
     @Test
     void theNameGoesAtOnceAndTheSpaceInAlignedSteps() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         assertThat(files.list(STORE)).isEmpty();
         assertThat(wakes).isOne();
 
@@ -111,7 +112,7 @@ class DeletedFilesTest {
         List<CallKind> calls = new ArrayList<>();
         files.watch(call -> calls.add(call.kind()));
 
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         stepToEnd();
 
         assertThat(calls).containsExactly(CallKind.DELETE);
@@ -119,18 +120,18 @@ class DeletedFilesTest {
 
     @Test
     void aMissingFileIsReportedAsByAPlainDelete() {
-        assertThatThrownBy(() -> deleted.delete(STORE.resolve("missing"), STORE))
+        assertThatThrownBy(() -> deleted.delete(STORE.resolve("missing"), STORE, Guard.NONE))
                 .isInstanceOf(NoSuchFileException.class);
     }
 
     @Test
     void aFileWithAnotherNameKeepsEveryByteUntilThatNameGoes() throws IOException {
         assertThat(files.link(FILE, COPY)).isTrue();
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         assertAllIsFree();
         assertThat(Arrays.equals(files.disk().bytes(COPY), CONTENTS)).isTrue();
 
-        deleted.delete(COPY, COPY.getParent());
+        deleted.delete(COPY, COPY.getParent(), Guard.NONE);
         stepToEnd();
         assertThat(files.takeFreedBytesMax()).isEqualTo(2 * MIB);
     }
@@ -157,7 +158,7 @@ class DeletedFilesTest {
                 }
             });
 
-            deleted.delete(FILE, STORE);
+            deleted.delete(FILE, STORE, Guard.NONE);
             stepToEnd();
 
             try (StoreFile kept = other == CallKind.LINK ? files.openForRead(COPY) : readers.getFirst()) {
@@ -169,7 +170,7 @@ class DeletedFilesTest {
 
     @Test
     void eachStepChecksTheReferencesAgain() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         deleted.step();
         files.setCountsReferences(false); // From now on the file does not confirm that it is the last reference.
 
@@ -181,7 +182,7 @@ class DeletedFilesTest {
 
     @Test
     void aFullDiskGetsAllSpaceBackWhenTheDeleteReturns() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         roomBytes = (1L << 30) - 1;
         createAndDelete(8 * MIB);
         assertAllIsFree();
@@ -189,7 +190,7 @@ class DeletedFilesTest {
 
     @Test
     void aDiskThatFillsUpGetsAllSpaceBackAtTheNextStep() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         createAndDelete(8 * MIB);
         roomBytes = 0;
         assertThat(deleted.step()).isEqualTo(DeletedFiles.NOTHING_LEFT);
@@ -198,7 +199,7 @@ class DeletedFilesTest {
 
     @Test
     void anIdleLogLetsEverythingBeFreedAtOnce() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         logIsIdle = true;
         assertThat(deleted.step()).isEqualTo(DeletedFiles.NOTHING_LEFT);
         assertAllIsFree();
@@ -208,7 +209,7 @@ class DeletedFilesTest {
 
     @Test
     void aDeleteBesideAnIdleLogLeavesEarlierFilesToTheSteps() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         logIsIdle = true;
         createAndDelete(8 * MIB);
         assertThat(files.namelessBytes()).isEqualTo(CONTENTS.length);
@@ -216,7 +217,7 @@ class DeletedFilesTest {
 
     @Test
     void closingFreesEverythingAndLaterFilesAtOnce() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         deleted.close();
         assertAllIsFree();
         createAndDelete(8 * MIB);
@@ -225,7 +226,7 @@ class DeletedFilesTest {
 
     @Test
     void closingDuringAStepFreesTheFileOnce() throws IOException {
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         files.watch(call -> {
             if (call.kind() == CallKind.TRUNCATE) {
                 deleted.close();
@@ -266,7 +267,7 @@ class DeletedFilesTest {
     private List<CallKind> callsWithoutFaults() throws IOException {
         List<CallKind> calls = new ArrayList<>();
         files.watch(call -> calls.add(call.kind()));
-        deleted.delete(FILE, STORE);
+        deleted.delete(FILE, STORE, Guard.NONE);
         stepToEnd();
         assertThat(calls).contains(CallKind.REFERENCES, CallKind.SYNC_DIRECTORY, CallKind.TRUNCATE, CallKind.CLOSE);
         return calls;
@@ -280,10 +281,10 @@ class DeletedFilesTest {
             CallKind failing = calls.get(nth - 1);
             files.faults().failOnce(_ -> true, nth, FaultPlan::inputOutputError);
             if (failing == CallKind.DELETE) {
-                assertThatThrownBy(() -> deleted.delete(FILE, STORE)).hasMessage("Input/output error");
+                assertThatThrownBy(() -> deleted.delete(FILE, STORE, Guard.NONE)).hasMessage("Input/output error");
                 assertThat(Arrays.equals(files.disk().bytes(FILE), CONTENTS)).isTrue();
             } else {
-                deleted.delete(FILE, STORE);
+                deleted.delete(FILE, STORE, Guard.NONE);
                 assertThat(files.disk().paths()).isEmpty();
             }
             stepToEnd();
@@ -304,7 +305,7 @@ class DeletedFilesTest {
             newMachine();
             assertThat(files.link(FILE, COPY)).isTrue();
             files.faults().failOnce(call -> call.kind() != CallKind.DELETE, nth, FaultPlan::inputOutputError);
-            deleted.delete(FILE, STORE);
+            deleted.delete(FILE, STORE, Guard.NONE);
             stepToEnd();
             assertThat(truncations()).isZero();
         }
@@ -317,7 +318,7 @@ class DeletedFilesTest {
             newMachine();
             files.faults().crashAt(_ -> true, nth, 0);
             assertThatThrownBy(() -> {
-                        deleted.delete(FILE, STORE);
+                        deleted.delete(FILE, STORE, Guard.NONE);
                         stepToEnd();
                     })
                     .isInstanceOf(SimulatedCrash.class);

@@ -1,5 +1,6 @@
 package dev.varve.replication.node;
 
+import dev.varve.storage.io.OwnedFiles;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
@@ -116,15 +117,15 @@ public final class ClusterNode implements ServedStore {
         this.addresses = new PeerAddressBook(options.peers(), options.search(environment.random()));
         this.data = data.toAbsolutePath();
         this.sizes = sizes;
-        this.environment = environment;
+        this.environment = environment.with(OwnedFiles.of(environment.files(), data));
         this.coldReads = coldReads;
         this.onWaiting = onWaiting;
         this.parts = new NodeParts(
                 options,
                 sizes,
-                environment,
+                this.environment,
                 Store.resources(this.data, sizes, environment),
-                new ShardDirectories(environment, this.data),
+                new ShardDirectories(this.environment, this.data),
                 coldReads,
                 new AtomicLong());
         this.host = new ShardHost(parts);

@@ -227,7 +227,8 @@ final class Problems {
                 new Problem(
                         ErrorCode.LOG_FAILED,
                         sentence(failure),
-                        "Check the disk and restart the server. Reads still work; nothing was changed.");
+                        "Check the disk and the data directory, and restart the server. Reads still work; nothing"
+                                + " was changed.");
             case WRITE_FAILED ->
                 new Problem(
                         ErrorCode.STORE_BLOCKED,

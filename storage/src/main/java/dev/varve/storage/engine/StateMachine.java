@@ -171,7 +171,7 @@ public final class StateMachine implements Closeable {
                     listener.forced(nanos, writes, bytes);
                 });
         this.clockLag = new ClockLag(directory, log.state().timeMicros(), this::clusterLevel);
-        FileDeleter deleter = seat.reclaimer().deleterOf(directory.path());
+        FileDeleter deleter = seat.reclaimer().deleterOf(directory.path(), directory.files()::check);
         this.copies = new StateCopies(directory, deleter, log, applier, upkeep);
         this.halt = new SplitHalt(directory, applier, copies);
         this.holds = new Holds(log, environment.ticker());
@@ -225,6 +225,7 @@ public final class StateMachine implements Closeable {
                     damages,
                     quiet,
                     () -> {
+                        checkDirectory();
                         clockLag.look();
                         memtables.look();
                         holds.look();
@@ -851,8 +852,18 @@ public final class StateMachine implements Closeable {
 
     /** Why nothing can be written until the store is opened again, or null. */
     public @Nullable IOException failure() {
-        IOException cause = log.failure();
+        IOException lost = directory.files().loss();
+        IOException cause = lost != null ? lost : log.failure();
         return cause != null ? cause : directory.manifest().failure();
+    }
+
+    /** Makes the store fail if it no longer owns its directory. Waits for the disk. */
+    public void checkDirectory() {
+        try {
+            directory.files().check();
+        } catch (IOException e) {
+            log.fail(e);
+        }
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.varve.storage.files;
 
+import dev.varve.storage.io.OwnedFiles;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
@@ -49,6 +50,7 @@ public final class StoreDirectory implements Closeable {
     private static final int GROUP = 0;
 
     private final Environment environment;
+    private final OwnedFiles files;
     private final Path path;
     private final AutoCloseable lock;
     private final Manifest manifest;
@@ -57,9 +59,10 @@ public final class StoreDirectory implements Closeable {
     /** Those of {@link #names} that are files of a store. */
     private final List<FileName> there;
 
-    private StoreDirectory(Environment environment, Path path, AutoCloseable lock, @Nullable Founder founder)
+    private StoreDirectory(Environment environment, OwnedFiles files, Path path, AutoCloseable lock, @Nullable Founder founder)
             throws IOException {
-        this.environment = environment;
+        this.environment = environment.with(files);
+        this.files = files;
         this.path = path;
         this.lock = lock;
         this.names = withoutTemporaries();
@@ -80,18 +83,20 @@ public final class StoreDirectory implements Closeable {
      */
     public static StoreDirectory open(Environment environment, Path path, @Nullable Founder founder)
             throws IOException {
-        environment.files().createDirectories(path);
-        AutoCloseable lock = environment.files().lock(path.resolve(FileName.LOCK));
+        OwnedFiles files = OwnedFiles.of(environment.files(), path);
+        files.createDirectories(path);
+        AutoCloseable lock = files.lock(path.resolve(FileName.LOCK));
         try {
-            return new StoreDirectory(environment, path, lock, founder);
+            return new StoreDirectory(environment, files, path, lock, founder);
         } catch (IOException | RuntimeException | Error e) {
             unlock(lock);
             throw e;
         }
     }
 
-    private FileSystem files() {
-        return environment.files();
+    /** Returns the file system of {@link #environment}, which fails once the directory is not the store's own. */
+    public OwnedFiles files() {
+        return files;
     }
 
     /** Removes temporary files, and returns the names of all other files. */
@@ -257,7 +262,8 @@ public final class StoreDirectory implements Closeable {
                 new Registry(),
                 listener,
                 owner == LogOwner.STORE ? options.changeBytes() : 0,
-                disk);
+                disk,
+                files::checkLock);
         Log log = Log.open(config, segments, start(state, owner), replay);
         try {
             if (state.replayStart() == null) {

@@ -113,15 +113,16 @@ public final class DeletedFiles implements Closeable {
      *
      * @param storeDirectory the directory in which the store has or had the file. The links of a hold lie below it, and
      *     their deletion need not be durable, since opening the store removes them unread
+     * @param guard checks that the store still owns that directory
      * @throws IOException as {@link FileSystem#delete}
      */
-    public void delete(Path path, Path storeDirectory) throws IOException {
+    public void delete(Path path, Path storeDirectory, FileSystem.Guard guard) throws IOException {
         Nameless large = files.countsReferences(path) && hasRoom() && !logIsIdle.getAsBoolean()
                 ? openIfLarge(path, storeDirectory)
                 : null;
         boolean waits = false;
         try {
-            files.delete(path);
+            files.delete(path, guard);
             waits = large != null && add(large);
         } finally {
             if (large != null && !waits) {

@@ -60,6 +60,11 @@ public final class DiskFileSystem implements FileSystem {
     }
 
     @Override
+    public StoreFile create(Path file, Guard guard) throws IOException {
+        return RelativeCalls.create(file, guard) ? open(file) : FileSystem.super.create(file, guard);
+    }
+
+    @Override
     public StoreFile open(Path file) throws IOException {
         return calls == null
                 ? channel(file, StandardOpenOption.READ, StandardOpenOption.WRITE)
@@ -153,6 +158,13 @@ public final class DiskFileSystem implements FileSystem {
         Files.delete(file);
     }
 
+    @Override
+    public void delete(Path file, Guard guard) throws IOException {
+        if (!RelativeCalls.delete(file, guard)) {
+            FileSystem.super.delete(file, guard);
+        }
+    }
+
     /**
      * Only ext4 and XFS count here. Other machines read the files of a network file system unnoticed, and other
      * processes those below an overlay.
@@ -181,6 +193,13 @@ public final class DiskFileSystem implements FileSystem {
             Files.delete(to); // Windows replaces no directory, even an empty one.
         }
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    @Override
+    public void rename(Path from, Path to, Guard guard) throws IOException {
+        if (!RelativeCalls.rename(from, to, guard)) {
+            FileSystem.super.rename(from, to, guard);
+        }
     }
 
     @Override
@@ -234,7 +253,7 @@ public final class DiskFileSystem implements FileSystem {
             } catch (FileAlreadyExistsException e) {
                 // Perhaps since just now: another process may start at the same time.
             }
-            Object key = key(file);
+            Object key = identity(file);
             if (LOCKED.contains(key)) { // Checked first: closing a second descriptor could release the lock.
                 throw new LockedException("this process already holds the lock on " + file);
             }
@@ -268,8 +287,8 @@ public final class DiskFileSystem implements FileSystem {
         }
     }
 
-    /** Returns a key that identifies a file whatever path leads to it. */
-    private static Object key(Path file) throws IOException {
+    @Override
+    public Object identity(Path file) throws IOException {
         Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
         return key == null ? file.toRealPath() : key;
     }

@@ -59,6 +59,11 @@ public record Environment(
         return new Environment(files, ticker, wallClock, random, heapBytes, witness, other);
     }
 
+    /** Returns this environment with another file system. */
+    public Environment with(FileSystem other) {
+        return new Environment(other, ticker, wallClock, random, heapBytes, witness, allocator);
+    }
+
     /** Returns the time of day in microseconds since 1970. */
     public long wallMicros() {
         return ChronoUnit.MICROS.between(Instant.EPOCH, wallClock.instant());

@@ -18,6 +18,12 @@ public interface FileSystem {
      */
     StoreFile create(Path file) throws IOException;
 
+    /** Like {@link #create(Path)}, if the guard allows it. */
+    default StoreFile create(Path file, Guard guard) throws IOException {
+        guard.check();
+        return create(file);
+    }
+
     /**
      * Opens an existing file for reading and writing.
      *
@@ -61,6 +67,14 @@ public interface FileSystem {
         return 0;
     }
 
+    /**
+     * Returns an object that is equal for all paths that lead to the same file or directory, such as its device and
+     * inode. By default, nobody else changes the files, so the path itself is enough.
+     */
+    default Object identity(Path path) throws IOException {
+        return path;
+    }
+
     /** Returns the sorted names (not paths) of a directory's entries. */
     List<String> list(Path directory) throws IOException;
 
@@ -82,6 +96,12 @@ public interface FileSystem {
     /** Deletes a file or an empty directory. Open {@link StoreFile}s of a file stay usable. */
     void delete(Path file) throws IOException;
 
+    /** Like {@link #delete(Path)}, if the guard allows it. */
+    default void delete(Path file, Guard guard) throws IOException {
+        guard.check();
+        delete(file);
+    }
+
     /** True if {@link StoreFile#isLastReference} can be trusted for this file. False if in doubt. */
     default boolean countsReferences(Path file) {
         return false;
@@ -101,6 +121,12 @@ public interface FileSystem {
      * be empty. Windows refuses if the target is open, or if the directory has an open file.
      */
     void rename(Path from, Path to) throws IOException;
+
+    /** Like {@link #rename(Path, Path)}, if the guard allows it. */
+    default void rename(Path from, Path to, Guard guard) throws IOException {
+        guard.check();
+        rename(from, to);
+    }
 
     /** Makes the directory's entries (creations, deletions, renames) durable. */
     void syncDirectory(Path directory) throws IOException;
@@ -149,6 +175,21 @@ public interface FileSystem {
                 throw new IOException("the lock on " + file + " could not be released", e);
             }
         };
+    }
+
+    /**
+     * Decides whether a call may change a directory. Where the system can work relative to an open directory, as with
+     * unlinkat(2), the directory is opened before the check. The call then cannot reach a directory that takes its
+     * place afterwards.
+     */
+    @FunctionalInterface
+    interface Guard {
+
+        /** Allows every call. */
+        Guard NONE = () -> {};
+
+        /** Throws if the call must not be made. */
+        void check() throws IOException;
     }
 
     /** The file is already locked. */

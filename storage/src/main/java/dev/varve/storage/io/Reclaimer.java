@@ -19,8 +19,8 @@ public final class Reclaimer implements Closeable {
     }
 
     /** Returns the deleter for the files of the store in a directory, and for those of its holds. */
-    public FileDeleter deleterOf(Path storeDirectory) {
-        return file -> deleted.delete(file, storeDirectory);
+    public FileDeleter deleterOf(Path storeDirectory, FileSystem.Guard guard) {
+        return file -> deleted.delete(file, storeDirectory, guard);
     }
 
     private synchronized void wake() {

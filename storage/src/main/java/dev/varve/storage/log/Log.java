@@ -546,6 +546,11 @@ public final class Log implements Closeable {
         writer.waitNoLonger();
     }
 
+    /** Makes the log fail, so that it accepts no more writes. */
+    public void fail(IOException cause) {
+        var _ = writer.fail(cause);
+    }
+
     /** Returns the reason why the log accepts no more writes, or null if it accepts them. */
     public @Nullable IOException failure() {
         return writer.failure();

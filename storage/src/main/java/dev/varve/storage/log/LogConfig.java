@@ -19,6 +19,7 @@ import java.nio.file.Path;
  * @param changeBytes the most log that a single node keeps for those who follow its changes; 0 for none, and for a
  *     member of a group
  * @param disk the store's place among those that share the disk
+ * @param guard checks before each durable write that the store still owns the directory
  */
 public record LogConfig(
         FileSystem files,
@@ -30,7 +31,8 @@ public record LogConfig(
         SegmentRegistry registry,
         LogListener listener,
         long changeBytes,
-        SharedDisk.Seat disk) {
+        SharedDisk.Seat disk,
+        FileSystem.Guard guard) {
 
     /** Creates the configuration of a lone log that keeps nothing for those who follow its changes. */
     public LogConfig(
@@ -52,6 +54,7 @@ public record LogConfig(
                 registry,
                 listener,
                 0,
-                new SharedDisk().join(true));
+                new SharedDisk().join(true),
+                FileSystem.Guard.NONE);
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.storage.log;
 
+import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FrameEncoder;
@@ -72,6 +73,7 @@ final class LogWriter {
     private final SegmentAllocator allocator;
     private final SegmentSet segments;
     private final LogListener listener;
+    private final FileSystem.Guard guard;
     private final int forceDueBytes;
 
     /** The segment of the next record. Written under the append lock. */
@@ -109,6 +111,7 @@ final class LogWriter {
         this.group = config.group();
         this.ticker = config.ticker();
         this.listener = config.listener();
+        this.guard = config.guard();
         this.forceDueBytes = config.segmentBytes() / FORCE_DIVISOR;
         this.allocator = allocator;
         this.segments = segments;
@@ -446,6 +449,9 @@ final class LogWriter {
      * @param writes number of client writes in the batch, for the listener
      */
     void write(Batch batch, boolean force, int writes) throws IOException {
+        if (force) { // A write without an fsync takes less time than the check, and is checked within a second.
+            checkDirectory();
+        }
         throwIfFailed();
         long beganNanos = force ? ticker.nanos() : 0;
         if (force) {
@@ -494,6 +500,15 @@ final class LogWriter {
                 diskWaits.end(endedNanos);
                 stalls.logWriteEnds(endedNanos);
             }
+        }
+    }
+
+    /** Makes the log fail if the store no longer owns its directory. */
+    private void checkDirectory() {
+        try {
+            guard.check();
+        } catch (IOException e) {
+            var _ = fail(e);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.storage.io;
 
+import dev.varve.storage.io.FileSystem.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -43,7 +44,7 @@ class LastReferenceTest {
 
     /** Returns the number of steps. */
     private int deleteAndFree(Path path) throws IOException {
-        deleted.delete(path, directory);
+        deleted.delete(path, directory, Guard.NONE);
         assertThat(path).doesNotExist();
         int steps = 0;
         while (deleted.step() != DeletedFiles.NOTHING_LEFT) {
