@@ -1,5 +1,6 @@
 package dev.varve.storage.engine;
 
+import dev.varve.storage.log.IdleMark;
 import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.LogOwner;
@@ -205,6 +206,7 @@ public final class StateMachine implements Closeable {
             this.idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
+            IdleMark idleMark = new IdleMark(log, environment.ticker());
             upkeep.start(new Background(
                     directory,
                     deleter,
@@ -226,6 +228,7 @@ public final class StateMachine implements Closeable {
                     quiet,
                     () -> {
                         checkDirectory();
+                        idleMark.look();
                         clockLag.look();
                         memtables.look();
                         holds.look();

@@ -1,5 +1,6 @@
 package dev.varve.storage.log;
 
+import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
@@ -564,7 +565,48 @@ public final class Log implements Closeable {
         allocator.stop();
         allocator.giveBack();
         force();
-        writer.markEnd(state());
+        var _ = writer.markEnd(state()); // The manifest records the same, so the mark needs no fsync.
+    }
+
+    /**
+     * Fsyncs everything written, and then a mark that proves it; see {@link IdleMark}. After a failure the log has
+     * failed for good.
+     *
+     * @return false if a write was running or the disk is full, so that the call should be repeated
+     */
+    boolean markDurable() throws IOException {
+        force();
+        if (writer.active().end() == FileHeader.BYTES) {
+            return true; // A seal ends the records of the segment before.
+        }
+        try {
+            Segment marked = tryMark();
+            if (marked != null) {
+                marked.forceMark(); // Outside the locks, so that a write can begin meanwhile.
+            }
+            return marked != null;
+        } catch (IOException | RuntimeException | Error e) {
+            throw writer.fail(e);
+        }
+    }
+
+    /** Waits for no lock, since a commit may wait for the flusher, on whose thread this runs. */
+    private @Nullable Segment tryMark() throws IOException {
+        if (!commitLock.tryLock()) {
+            return null;
+        }
+        try {
+            if (!appendLock.tryLock()) {
+                return null;
+            }
+            try {
+                return writer.failure() == null && writer.markEnd(state) ? writer.active() : null;
+            } finally {
+                appendLock.unlock();
+            }
+        } finally {
+            commitLock.unlock();
+        }
     }
 
     @Override

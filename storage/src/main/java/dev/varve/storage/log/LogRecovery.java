@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  *     that lost power. Any sectors of the last group may be missing, with valid records after the gap. The tail is
  *     truncated.
  * <li>Damage to durable records. The proof is in a later record, in a later segment that is in use, in the manifest, or
- *     in the mark of a clean shutdown. Nothing is truncated. A {@link CorruptionException} names the position.
+ *     in the durable mark. Nothing is truncated. A {@link CorruptionException} names the position.
  * </ul>
  *
  * <p>A segment with a truncated tail is sealed there, and the log continues in a new one. So a valid record after the

@@ -581,10 +581,11 @@ final class LogWriter {
      * Records in the last bytes of the segment up to where it is on the device. Only a seal may overwrite these bytes.
      * The mark stays true whatever is written later.
      *
-     * <p>The manifest records the same. The mark is needed only if the manifest's last edit and a record are both
-     * damaged, so it is not fsynced.
+     * <p>The caller excludes appends and commits. The mark is not fsynced.
+     *
+     * @return false if the disk is too full for the mark
      */
-    void markEnd(LogState state) throws IOException {
+    boolean markEnd(LogState state) throws IOException {
         int offset = active.capacity() - RecordHeader.BYTES;
         ByteBuffer mark = ByteBuffer.allocate(RecordHeader.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         new RecordHeader(
@@ -600,8 +601,10 @@ final class LogWriter {
                 .write(mark, 0, active.id(), offset);
         try {
             active.file().write(mark, offset);
+            return true;
         } catch (IoErrors.DiskFullException e) {
-            logger.debug("the log is closed without an end mark, since the disk is full", e);
+            logger.debug("the log gets no durable mark, since the disk is full", e);
+            return false;
         }
     }
 

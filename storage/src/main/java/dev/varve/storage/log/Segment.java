@@ -146,14 +146,23 @@ public final class Segment implements Closeable {
      *
      * @return false if there was nothing to fsync
      */
-    synchronized boolean force() throws IOException {
+    boolean force() throws IOException {
+        return force(false);
+    }
+
+    /** Like {@link #force()}, but also if only the durable mark was written. A seal has replaced that mark. */
+    synchronized void forceMark() throws IOException {
+        var _ = force(!sealed);
+    }
+
+    private synchronized boolean force(boolean always) throws IOException {
         IOException cause = forceFailure;
         if (cause != null) {
             throw new IOException(
                     name() + " cannot be synced, since an earlier fsync failed: " + cause.getMessage(), cause);
         }
         int target = end;
-        if (durableEnd >= target) {
+        if (durableEnd >= target && !always) {
             return false;
         }
         try {
