@@ -69,6 +69,35 @@ class SavedCopyTest {
         }
     }
 
+    @Test
+    void aPowerCutWhileAReplicaIsSetAsideLeavesItUnderOneOfItsNames() throws IOException {
+        ShardDirectories created = new ShardDirectories(environment(), DATA);
+        var _ = created.create(1, "a", 7);
+        List<String> files = disk.list(created.path(1));
+        SimulatedFileSystem before = disk;
+        boolean isDone = false;
+        for (int nth = 1; !isDone; nth++) {
+            disk = before.killed();
+            disk.setCapacityBytes(1);
+            var _ = disk.faults().crashAt(FaultPlan.kinds(CallKind.CHANGES), nth, 0.5);
+            try {
+                assertThat(new ShardDirectories(environment(), DATA).setAside(1, END))
+                        .hasFileName("1.saved-1-32");
+                isDone = true;
+            } catch (SimulatedCrash e) {
+                assertThat(nth).isLessThan(20);
+            }
+            disk = disk.afterPowerCut(random, CrashMode.values()[random.nextInt(CrashMode.values().length)]);
+            boolean isReplica = new ShardDirectories(environment(), DATA).list().contains(1);
+            List<Path> copies = SavedCopy.list(disk, DATA);
+            assertThat(copies).hasSize(isReplica && !isDone ? 0 : 1);
+            assertThat(disk.list(isReplica ? created.path(1) : copies.getFirst()))
+                    .containsAll(FileName.parseAll(files).stream()
+                            .map(FileName::toString)
+                            .toList());
+        }
+    }
+
     private SavedCopy save(SavedCopy.@Nullable End end, boolean writes) throws IOException {
         return requireNonNull(new ShardDirectories(environment(), DATA).save(0, end, writes));
     }

@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The outcome of an attempt to make the {@link SavedCopy} of a replica. A failure stops no recovery, since a full or
- * damaged disk would then keep a shard down.
+ * The outcome of an attempt to make the {@link SavedCopy} of a replica. After a failure, the replica is neither changed nor
+ * deleted.
  *
  * @param path the directory on that node; null after a failure
  * @param trouble why there is no copy, or null
@@ -37,8 +37,8 @@ public record ReplicaCopy(
      * @param writes false to only check that the copy fits
      */
     static @Nullable ReplicaCopy of(NodeParts node, int shard, @Nullable ReplicatedStore replica, boolean writes) {
-        SavedCopy.End end = replica == null ? null : end(replica.store().state());
-        String name = shard == 0 ? "the root" : "shard " + shard;
+        SavedCopy.End end = end(replica);
+        String name = name(shard);
         try {
             SavedCopy copy =
                     end != null && end.index() == 0 ? null : node.directories().save(shard, end, writes);
@@ -59,7 +59,28 @@ public record ReplicaCopy(
         }
     }
 
-    private static SavedCopy.End end(StateMachine state) {
+    /** Saves the copy, and throws if that fails. */
+    static void require(NodeParts node, int shard, @Nullable ReplicatedStore replica) throws IOException {
+        ReplicaCopy copy = of(node, shard, replica, true);
+        if (copy != null && copy.trouble != null) {
+            throw new IOException(copy.describeFailure());
+        }
+    }
+
+    /** Says which copy is missing, and why. */
+    public String describeFailure() {
+        return "node '" + node + "' cannot keep a copy of " + name(shard) + ": " + trouble;
+    }
+
+    private static String name(int shard) {
+        return shard == 0 ? "the root" : "shard " + shard;
+    }
+
+    static SavedCopy.@Nullable End end(@Nullable ReplicatedStore replica) {
+        if (replica == null) {
+            return null;
+        }
+        StateMachine state = replica.store().state();
         LogState log = state.log().state();
         return new SavedCopy.End(Math.max(log.lastTerm(), state.lastCheckpoint().appliedTerm()), log.lastIndex());
     }

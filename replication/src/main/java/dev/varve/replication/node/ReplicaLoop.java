@@ -171,7 +171,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
         while (!thread.isStopping()) {
             R running = replica;
             if (running == null) {
-                reopen(null);
+                reopen(null, null);
                 continue;
             }
             Ending end = ending.getAndSet(null);
@@ -185,12 +185,12 @@ final class ReplicaLoop<R extends ReplicatedStore> {
                 running.retire(subject + " is being rebuilt: " + why);
                 running.close();
                 fetched.set(null); // The old store may have completed a checkpoint meanwhile.
-                reopen(why);
+                reopen(why, null);
             } else if (checkpoint != null) {
                 running.retire(subject + " is restarting with a checkpoint of the leader, which takes a moment");
                 running.close();
                 install(running, checkpoint);
-                reopen(null);
+                reopen(null, null);
             } else {
                 thread.await(Long.MAX_VALUE);
             }
@@ -199,14 +199,12 @@ final class ReplicaLoop<R extends ReplicatedStore> {
 
     private void carryOut(Ending end) {
         end.replica.abandon(end.why);
-        if (end.sequel == Sequel.RENEW) {
-            end.replica.saveCopy();
-        }
         fetched.set(null);
         rebuildReason.set(null);
         failure = end.sequel == Sequel.NONE ? end.why : null;
         if (end.sequel != Sequel.NONE) {
-            reopen(end.sequel == Sequel.RENEW ? end.why : null);
+            boolean renews = end.sequel == Sequel.RENEW;
+            reopen(renews ? end.why : null, renews ? end.replica : null);
         }
     }
 
@@ -223,12 +221,18 @@ final class ReplicaLoop<R extends ReplicatedStore> {
      * Starts the next replica. Retries until it starts or the loop is stopped.
      *
      * @param why the reason to give up the store first, or null
+     * @param toSave the closed replica whose copy must exist before that, or null
      */
     @SuppressWarnings("CatchingUnchecked") // No caller could handle the failure of the only node.
-    private void reopen(@Nullable String why) {
+    private void reopen(@Nullable String why, @Nullable ReplicatedStore toSave) {
         String reason = why;
+        ReplicatedStore unsaved = toSave;
         for (long seconds = RETRY_SECONDS; ; seconds = Math.min(2 * seconds, retrySecondsMax)) {
             try {
+                if (unsaved != null) {
+                    unsaved.saveCopy();
+                    unsaved = null;
+                }
                 if (reason != null) {
                     source.renew(reason);
                     reason = null;

@@ -7,15 +7,20 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.NewEpoch;
 import dev.varve.storage.files.StagedDirectories;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The part of one node in a recovery: it reports its replicas, saves copies of them, and moves them into a new epoch.
  * Each change is an order of the {@link ShardHost}, so none runs beside a create or delete. Thread-safe.
  */
 public final class ReplicaRecoveries {
+
+    private static final Logger logger = LoggerFactory.getLogger(ReplicaRecoveries.class);
 
     private final NodeParts node;
     private final ShardHost host;
@@ -40,10 +45,15 @@ public final class ReplicaRecoveries {
         return ReplicaCopy.of(node, shard, host.lastReplica(shard), false);
     }
 
-    /** Saves a copy of a replica that is about to be deleted, if it may be from before a recovery. */
-    void saveIfOutdated(int shard) {
-        if (mayPrecedeRecovery(shard)) {
-            var _ = saveCopy(shard);
+    /**
+     * Saves a copy of a closed replica that is about to be deleted, if it may be from before a recovery. If that fails,
+     * as on a full disk, the replica's own directory becomes the copy.
+     */
+    void saveIfOutdated(int shard) throws IOException {
+        ReplicaCopy copy = mayPrecedeRecovery(shard) ? saveCopy(shard) : null;
+        if (copy != null && copy.trouble() != null) {
+            Path kept = node.directories().setAside(shard, ReplicaCopy.end(host.lastReplica(shard)));
+            logger.info("kept the replica of shard {} from before its recovery by renaming it to {}", shard, kept);
         }
     }
 
@@ -129,7 +139,7 @@ public final class ReplicaRecoveries {
                 if (hosted != null) {
                     hosted.close();
                 }
-                var _ = saveCopy(shard);
+                ReplicaCopy.require(node, shard, host.lastReplica(shard));
                 lostShards().enter(hasDonor ? stage(rebirth) : rebirth, LostShards.Root.of(host.node(), view));
             } finally {
                 host.restart(shard, true);

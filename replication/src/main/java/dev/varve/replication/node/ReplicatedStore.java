@@ -779,9 +779,9 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         loop.end(this, ReplicaLoop.Sequel.REOPEN, "the replica is being recovered, which takes a moment");
     }
 
-    /** See {@link ReplicaRecoveries#saveCopy}. The replica may be closed. */
-    void saveCopy() {
-        var _ = ReplicaCopy.of(node, shard(), this, true);
+    /** Like {@link ReplicaRecoveries#saveCopy}, but throws if that fails. The replica may be closed. */
+    void saveCopy() throws IOException {
+        ReplicaCopy.require(node, shard(), this);
     }
 
     void close() {

@@ -11,6 +11,7 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.Map;
@@ -48,9 +49,11 @@ final class CopyRequests {
     }
 
     /**
-     * Returns the copies in the order of their nodes. Leaves half of the time to the recovery.
+     * Returns the copies in the order of their nodes. Leaves half of the time to the recovery. A node that does not
+     * answer is listed as a failure; it saves its replica when it learns of the recovery.
      *
      * @param known nodes that are asked even if the catalogue does not name them
+     * @throws StoreException if a node answers that it cannot keep a copy
      */
     List<ReplicaCopy> ask(int shard, Set<String> known, boolean writes, Deadline deadline) {
         Set<String> nodes = new TreeSet<>(keeper.map().nodes(shard));
@@ -66,6 +69,14 @@ final class CopyRequests {
                 .all(nodes, ShardHost.NODE, CALL, new Save(shard, writes), deadline.minus(deadline.leftMillis() / 2));
         Map<String, ReplicaCopy> copies = new TreeMap<>();
         answers.values().forEach((node, answer) -> answer.ifPresent(copy -> copies.put(node, copy)));
+        for (ReplicaCopy copy : copies.values()) {
+            if (copy.trouble() != null) {
+                throw RequestCheck.invalid(
+                        copy.describeFailure(),
+                        "Free some space on that node, or repair its disk. If the recovery does not need its replica,"
+                                + " you can also stop the node");
+            }
+        }
         answers.failures()
                 .forEach((node, failure) -> copies.put(node, ReplicaCopy.failed(shard, node, trouble(failure))));
         return List.copyOf(copies.values());

@@ -4,6 +4,7 @@ import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaCopy;
@@ -16,11 +17,16 @@ import dev.varve.storage.files.SavedCopy;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.testkit.CallKind;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.FaultPlan;
+import dev.varve.testkit.IoCall;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -73,24 +79,63 @@ class RecoveryCopiesTest {
                         _ -> CompletableFuture.failedFuture(refusal));
     }
 
+    private static boolean writes(IoCall call, String name) {
+        return call.kind() == CallKind.WRITE && call.path().toString().contains(name);
+    }
+
+    private void failCopies(String node, String name) {
+        cluster.disk(node).faults().failFrom(call -> writes(call, name), 1, FaultPlan::diskFull);
+    }
+
     @Test
-    void aFullDiskIsOnlyAWarningAndTheOrderItselfSavesACopy() throws IOException {
+    void aRecoveryWithoutItsCopyIsRefusedAndTheOrderItselfSavesACopy() throws IOException {
         cluster.start(List.of("a"));
         assertThat(recover(0, false).path()).startsWith("/data/shards/0.saved-");
         assertThat(copies("a")).isEmpty();
-        cluster.disk("a")
-                .faults()
-                .failFrom(
-                        call -> call.kind() == CallKind.WRITE
-                                && call.path().toString().contains("0.saved"),
-                        1,
-                        FaultPlan::diskFull);
-        assertThat(recover(0, true).trouble()).isEqualTo("its disk is full");
+        failCopies("a", "0.saved");
+        assertThatThrownBy(() -> recover(0, true))
+                .hasMessageContaining("node 'a' cannot keep a copy of the root: its disk is full; nothing was changed");
+        String member = cluster.node("a").replica().store().nodeId();
+        CompletableFuture<@Nullable StoreException> order = new CompletableFuture<>();
+        cluster.node("a").shards().recoveries().recover(0, 1, member, member, order::complete);
+        assertThat(order.join()).hasMessageContaining("cannot keep a copy of the root");
+        cluster.disk("a").faults().heal();
+        String root = recover(0, true).path();
 
         String planned = recover(1, false).path();
         refuseRequestsForCopies();
         assertThat(recover(1, true).trouble()).contains("older");
-        assertThat(copies("a")).containsExactly(planned);
+        assertThat(copies("a")).containsExactly(root, planned);
+    }
+
+    @Test
+    void aNodeThatReturnsAndCannotCopyKeepsItsRootAndRenamesItsShard() throws IOException {
+        cluster.start(List.of("a"));
+        var _ = recover(0, true);
+        var _ = recover(1, true);
+        List<FileName> before = FileName.parseAll(cluster.disk("b").list(SimulatedCluster.DATA.resolve("shards/1")));
+        AtomicInteger attempts = new AtomicInteger();
+        cluster.beforeCall = (node, call) -> {
+            if (node.equals("b")
+                    && call.kind() == CallKind.LOCK
+                    && call.path().toString().contains("0.saved")) {
+                attempts.incrementAndGet();
+            }
+        };
+        failCopies("b", "1.saved");
+        AtomicBoolean isFull = new AtomicBoolean(true);
+        cluster.disk("b").faults().failFrom(call -> isFull.get() && writes(call, "0.saved"), 1, FaultPlan::diskFull);
+
+        cluster.start(List.of("b"));
+        String member = cluster.node("b").replica().store().nodeId();
+        cluster.until("b has tried twice to save its root", () -> attempts.get() >= 2);
+        assertThat(cluster.node("b").replica().store().nodeId()).isEqualTo(member);
+        assertThat(cluster.node("b").unready()).contains("cannot keep a copy of the root");
+
+        isFull.set(false);
+        Eventually.until("b has both copies", () -> copies("b").size() == 2);
+        assertThat(FileName.parseAll(cluster.disk("b").list(Path.of(copies("b").getLast()))))
+                .contains(Manifest.find(before).orElseThrow());
     }
 
     @Test

@@ -29,7 +29,7 @@ public record SavedCopy(Path path, long sizeBytes, long roomBytes) {
             throws IOException {
         StoreImage image = new StoreImage(files, store);
         End named = end != null ? end : new End(0, image.digest().checksum());
-        Path path = parent.resolve(shard + ".saved-" + named.term + "-" + named.index);
+        Path path = path(parent, shard, named);
         long roomBytes = image.roomBytes();
         if (files.exists(path)) {
             files.syncDirectory(parent); // The earlier attempt may have ended before this.
@@ -40,6 +40,10 @@ public record SavedCopy(Path path, long sizeBytes, long roomBytes) {
         long sizeBytes = image.digest().sizeBytes();
         image.requireRoom(sizeBytes);
         return new SavedCopy(path, sizeBytes, roomBytes);
+    }
+
+    static Path path(Path parent, int shard, End end) {
+        return parent.resolve(shard + ".saved-" + end.term + "-" + end.index);
     }
 
     /** Returns whether a directory has the name of a copy. */

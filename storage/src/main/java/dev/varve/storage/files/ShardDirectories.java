@@ -235,6 +235,24 @@ public final class ShardDirectories {
                 : null;
     }
 
+    /**
+     * Renames a closed replica, so that it becomes a saved copy. Unlike {@link #save}, this needs no space. After a
+     * crash the directory has one of its two names.
+     *
+     * @param end null if the store has not been opened
+     * @return the path of the copy
+     */
+    public synchronized Path setAside(int shard, SavedCopy.@Nullable End end) throws IOException {
+        Path copy = end == null ? null : SavedCopy.path(directory, shard, end);
+        for (long number = 0; copy == null || files.exists(copy); number++) {
+            copy = SavedCopy.path(directory, shard, new SavedCopy.End(0, number));
+        }
+        StoreDirectory.unlock(files.lock(path(shard).resolve(FileName.LOCK)));
+        files.rename(path(shard), copy);
+        files.syncDirectory(directory);
+        return copy;
+    }
+
     Path restoredPath(int shard) {
         return directory.resolve(shard + RESTORED_SUFFIX);
     }
