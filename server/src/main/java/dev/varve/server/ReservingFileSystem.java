@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import java.io.Closeable;

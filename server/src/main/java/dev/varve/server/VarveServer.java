@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.storage.io.OwnedFiles;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
@@ -23,6 +22,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.OwnedFiles;
 import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -147,8 +147,7 @@ public final class VarveServer implements AutoCloseable {
         Scripts redis = scripts(options, environment);
         OwnedFiles files = OwnedFiles.of(environment.files(), options.data());
         Journal journal = new Journal(environment.with(files), options.data(), options.nodeId());
-        LongKeys longKeys =
-                holdsLongKeys && options.cluster() != null ? new LongKeys(files, options.data()) : null;
+        LongKeys longKeys = holdsLongKeys && options.cluster() != null ? new LongKeys(files, options.data()) : null;
         NodeProfile profile = new NodeProfile(
                 options.maxLevel(),
                 certificates::inUse,
@@ -173,7 +172,8 @@ public final class VarveServer implements AutoCloseable {
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
-            Environment ofStore = environment.with(files.over(new ReservingFileSystem(environment.files(), ports.loops()::makeRoomForFile)));
+            Environment ofStore = environment.with(
+                    files.over(new ReservingFileSystem(environment.files(), ports.loops()::makeRoomForFile)));
             Consumer<ShardHost> shards = host -> Shards.install(
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);

@@ -1,11 +1,11 @@
 package dev.varve.storage;
 
-import dev.varve.storage.io.DirectoryLostException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.files.UnusableDirectoryException;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.UnsupportedVersionException;
+import dev.varve.storage.io.DirectoryLostException;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.LogFailedException;

@@ -1,10 +1,10 @@
 package dev.varve.testkit;
 
-import dev.varve.storage.io.FileSystem.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.io.DeletedFiles;
+import dev.varve.storage.io.FileSystem.Guard;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -281,7 +281,8 @@ class DeletedFilesTest {
             CallKind failing = calls.get(nth - 1);
             files.faults().failOnce(_ -> true, nth, FaultPlan::inputOutputError);
             if (failing == CallKind.DELETE) {
-                assertThatThrownBy(() -> deleted.delete(FILE, STORE, Guard.NONE)).hasMessage("Input/output error");
+                assertThatThrownBy(() -> deleted.delete(FILE, STORE, Guard.NONE))
+                        .hasMessage("Input/output error");
                 assertThat(Arrays.equals(files.disk().bytes(FILE), CONTENTS)).isTrue();
             } else {
                 deleted.delete(FILE, STORE, Guard.NONE);

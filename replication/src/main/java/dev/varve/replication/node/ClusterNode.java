@@ -1,6 +1,5 @@
 package dev.varve.replication.node;
 
-import dev.varve.storage.io.OwnedFiles;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
@@ -26,6 +25,7 @@ import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.OwnedFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

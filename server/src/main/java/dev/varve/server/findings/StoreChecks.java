@@ -48,7 +48,11 @@ public final class StoreChecks {
                         "Remove the cause, such as the owner or mode of the data directory. Writes then resume."));
             case LOG_FAILED ->
                 List.of(new Finding(
-                        "log-failed", ERROR, node, refuses, "Check the data directory, and the disk with 'dmesg'. Then restart the server."));
+                        "log-failed",
+                        ERROR,
+                        node,
+                        refuses,
+                        "Check the data directory, and the disk with 'dmesg'. Then restart the server."));
         };
     }
 

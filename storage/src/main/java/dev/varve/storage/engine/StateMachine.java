@@ -1,6 +1,5 @@
 package dev.varve.storage.engine;
 
-import dev.varve.storage.log.IdleMark;
 import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.LogOwner;
@@ -27,6 +26,7 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.io.WaitLog;
 import dev.varve.storage.log.GroupCommit;
+import dev.varve.storage.log.IdleMark;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.log.Segment;

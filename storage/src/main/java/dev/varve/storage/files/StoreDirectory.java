@@ -1,6 +1,5 @@
 package dev.varve.storage.files;
 
-import dev.varve.storage.io.OwnedFiles;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
@@ -9,6 +8,7 @@ import dev.varve.storage.format.StoreId;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.OwnedFiles;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogConfig;
 import dev.varve.storage.log.LogListener;
@@ -59,7 +59,8 @@ public final class StoreDirectory implements Closeable {
     /** Those of {@link #names} that are files of a store. */
     private final List<FileName> there;
 
-    private StoreDirectory(Environment environment, OwnedFiles files, Path path, AutoCloseable lock, @Nullable Founder founder)
+    private StoreDirectory(
+            Environment environment, OwnedFiles files, Path path, AutoCloseable lock, @Nullable Founder founder)
             throws IOException {
         this.environment = environment.with(files);
         this.files = files;

@@ -6,6 +6,9 @@
  * {@code java.nio.file.Files}, file channels and, on Linux, direct system calls. Interrupts of threads do not affect
  * them. {@link dev.varve.storage.io.Environment} bundles what a store needs of the outside world.
  *
+ * <p>{@link dev.varve.storage.io.PrivateFiles} decides the modes of all new files. An open store reaches its files
+ * through {@link dev.varve.storage.io.OwnedFiles}, which checks that its directory has not been moved or replaced.
+ *
  * <p>A running store deletes its large files through {@link dev.varve.storage.io.DeletedFiles}, which frees their space
  * in steps.
  *

@@ -1,7 +1,7 @@
 package dev.varve.storage.log;
 
-import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RecordHeader;

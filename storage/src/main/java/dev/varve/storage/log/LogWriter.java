@@ -1,6 +1,5 @@
 package dev.varve.storage.log;
 
-import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FrameEncoder;
@@ -11,6 +10,7 @@ import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.BufferPool;
+import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;

@@ -1,9 +1,9 @@
 package dev.varve.storage.io;
 
-import dev.varve.storage.io.FileSystem.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.varve.storage.io.FileSystem.Guard;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.foreign.Arena;
