@@ -10,6 +10,7 @@ import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.InterceptedFiles;
 import dev.varve.storage.io.OwnedFiles;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -212,6 +213,25 @@ class LostDirectoryTest {
 
         assertThat(contents(data)).isEqualTo(copied);
         assertThat(contents(former)).isNotEqualTo(copied);
+    }
+
+    @Test
+    void aDirectoryThatDeniesAccessForAWhileIsStillTheOwnOne() throws Exception {
+        AtomicInteger denials = new AtomicInteger();
+        FileSystem denying = InterceptedFiles.wrap(DiskFileSystem.instance(), (method, _) -> {
+            if (method.equals("identity") && denials.getAndDecrement() > 0) {
+                throw new AccessDeniedException(data.toString());
+            }
+        });
+        OwnedFiles files = OwnedFiles.of(denying, data);
+        try (var _ = files.lock(data.resolve("LOCK"))) {
+            denials.set(1); // Only the lock file is hidden.
+            files.checkLock();
+            files.create(data.resolve("new")).close();
+
+            denials.set(2); // So is the directory.
+            assertThatThrownBy(files::checkLock).hasMessageContaining("was moved");
+        }
     }
 
     @Test

@@ -61,7 +61,15 @@ public final class DiskFileSystem implements FileSystem {
 
     @Override
     public StoreFile create(Path file, Guard guard) throws IOException {
-        return RelativeCalls.create(file, guard) ? open(file) : FileSystem.super.create(file, guard);
+        if (!RelativeCalls.create(file, guard)) {
+            return FileSystem.super.create(file, guard);
+        }
+        try {
+            return open(file);
+        } catch (IOException e) {
+            var _ = RelativeCalls.delete(file, guard); // The caller may try the same name again.
+            throw e;
+        }
     }
 
     @Override

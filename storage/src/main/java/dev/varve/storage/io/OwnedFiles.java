@@ -2,6 +2,7 @@ package dev.varve.storage.io;
 
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -310,7 +311,13 @@ public final class OwnedFiles implements FileSystem {
                     lose(new DirectoryLostException(directory, path + " is not the same any more"));
                 }
             } catch (IOException e) {
-                lose(new DirectoryLostException(directory, IoErrors.describe(e)));
+                Claim known = claim;
+                if (e instanceof AccessDeniedException && known != null && !path.equals(directory)) {
+                    // A wrong owner or mode of the store's own directory blocks the store only until it is corrected.
+                    compare(directory, known.directory);
+                } else {
+                    lose(new DirectoryLostException(directory, IoErrors.describe(e)));
+                }
             }
         }
 
