@@ -3,6 +3,7 @@ package dev.varve.server;
 import dev.varve.commands.users.Secret;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.OwnedFiles;
 import dev.varve.storage.io.PrivateFiles;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -36,6 +37,7 @@ final class AdminSecret {
         String secret = Secret.generate(environment.random());
         Path file = data.resolve(FileName.ADMIN_SECRET);
         try {
+            OwnedFiles.of(environment.files(), data).check(); // A node may have waited long for its cluster.
             PrivateFiles.writeSecret(
                     file,
                     data.resolve(FileName.ADMIN_SECRET + FileName.TEMPORARY_SUFFIX),

@@ -190,7 +190,7 @@ public final class VarveServer implements AutoCloseable {
             }
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
-            String secret = AdminSecret.write(environment, options.data(), http.address(), options.tls() != null);
+            String secret = AdminSecret.write(ofStore, options.data(), http.address(), options.tls() != null);
             List<Gauge> gauges = new ArrayList<>(certificates.gauges());
             gauges.add(new Gauge(
                     "varve_read_tasks", "Reads and scripts that use a read thread or wait for one.", share::tasks));

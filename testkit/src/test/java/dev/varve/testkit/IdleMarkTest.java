@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -34,11 +35,11 @@ class IdleMarkTest {
     private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
     private final SimulatedFileSystem files = machine.files();
     private final Random random = new Random(Seeds.first());
-    private volatile long storeNanos;
+    private final AtomicLong storeNanos = new AtomicLong();
     private long nanos;
 
     private Environment environment(SimulatedFileSystem disk) {
-        return new Environment(disk, () -> storeNanos, machine.clock(), new Random(1));
+        return new Environment(disk, storeNanos::get, machine.clock(), new Random(1));
     }
 
     private Store written(Durability durability) {
@@ -88,7 +89,7 @@ class IdleMarkTest {
             byte[] before = files.disk().bytes(segment);
 
             Eventually.until("the mark is written", () -> {
-                storeNanos += Duration.ofMillis(10).toNanos();
+                storeNanos.addAndGet(Duration.ofMillis(10).toNanos());
                 return !Arrays.equals(files.disk().bytes(segment), before);
             });
 

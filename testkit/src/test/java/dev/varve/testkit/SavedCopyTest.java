@@ -87,7 +87,8 @@ class SavedCopyTest {
             } catch (SimulatedCrash e) {
                 assertThat(nth).isLessThan(20);
             }
-            disk = disk.afterPowerCut(random, CrashMode.values()[random.nextInt(CrashMode.values().length)]);
+            CrashMode[] modes = CrashMode.values();
+            disk = disk.afterPowerCut(random, modes[random.nextInt(modes.length)]);
             boolean isReplica = new ShardDirectories(environment(), DATA).list().contains(1);
             List<Path> copies = SavedCopy.list(disk, DATA);
             assertThat(copies).hasSize(isReplica && !isDone ? 0 : 1);
