@@ -142,11 +142,21 @@ class LostDirectoryTest {
         assertHasKeys(other, 1);
     }
 
+    /** A shutdown deletes the spare segment. The other directory has a file of that name. */
     @Test
     void aShutdownRightAfterTheSwapLeavesTheOtherDirectoryUntouched() throws IOException {
-        Map<Path, Integer> copied = contents(copy);
+        Map<Path, Integer> copied;
         try (Store store = Store.open(data, SMALL)) {
             store.put(key(1), VALUE);
+            List<Path> spares = List.of();
+            while (spares.isEmpty()) {
+                spares = entries(data).stream()
+                        .map(file -> copy.resolve(file.getFileName()))
+                        .filter(file -> file.toString().endsWith(".log") && !Files.exists(file))
+                        .toList();
+            }
+            Files.createFile(spares.getLast());
+            copied = contents(copy);
             swap();
         }
 

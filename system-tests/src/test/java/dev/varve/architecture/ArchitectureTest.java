@@ -88,6 +88,7 @@ class ArchitectureTest {
                 "sockets",
                 "clock",
                 "files",
+                "private files",
                 "threads",
                 "randomness",
                 "terminal",

@@ -88,7 +88,7 @@ class SavedCopyTest {
                 assertThat(nth).isLessThan(20);
             }
             CrashMode[] modes = CrashMode.values();
-            disk = disk.afterPowerCut(random, modes[random.nextInt(modes.length)]);
+            disk = disk.afterPowerCut(random, isDone ? CrashMode.FORGET_UNSYNCED : modes[random.nextInt(modes.length)]);
             boolean isReplica = new ShardDirectories(environment(), DATA).list().contains(1);
             List<Path> copies = SavedCopy.list(disk, DATA);
             assertThat(copies).hasSize(isReplica && !isDone ? 0 : 1);

@@ -26,6 +26,10 @@ public final class Offences {
         return Files.deleteIfExists(path);
     }
 
+    Path privateFiles(Path path) throws IOException {
+        return Files.writeString(path, "a value");
+    }
+
     Thread threads() {
         return Thread.ofPlatform().unstarted(() -> {});
     }
