@@ -345,8 +345,12 @@ public final class ReplicaNode implements AutoCloseable {
         }
     }
 
-    /** Checks disk space and elections. */
+    /** Checks the store, disk space and elections. */
     private void look() {
+        IOException broken = state.failure();
+        if (broken != null) { // JRaft would learn of it only by an append, and a leader refuses writes before that.
+            fail("the store accepts no writes", broken);
+        }
         haste.look(leader.name() != null, vote.term());
         if (node.isLeaderless() && restartsTimer.compareAndSet(false, true)) {
             try {
@@ -387,8 +391,12 @@ public final class ReplicaNode implements AutoCloseable {
         }
     }
 
-    /** Fails the node, so that another one leads. Not on this thread, which may hold locks of JRaft. */
     private void unreadable(Exception cause) {
+        fail("the log cannot be read", cause);
+    }
+
+    /** Fails the node, so that another one leads. Not on this thread, which may hold locks of JRaft. */
+    private void fail(String what, Exception cause) {
         if (failure != null || closed.get()) {
             return;
         }
@@ -397,7 +405,7 @@ public final class ReplicaNode implements AutoCloseable {
             state.damages().met(damage);
         }
         RaftException error = new RaftException(EnumOutter.ErrorType.ERROR_TYPE_LOG);
-        error.getStatus().setError(RaftError.EIO, "the log cannot be read: %s", cause);
+        error.getStatus().setError(RaftError.EIO, "%s: %s", what, cause);
         onPool(() -> node.onError(error));
     }
 

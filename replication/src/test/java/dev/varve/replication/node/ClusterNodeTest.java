@@ -322,6 +322,23 @@ class ClusterNodeTest {
         }
     }
 
+    /** The log fails without an append, as when the fsync of its durable mark fails. */
+    @Test
+    void anIdleLeaderWhoseLogFailsIsReplaced() throws Exception {
+        try (InProcessCluster cluster = new InProcessCluster()) {
+            String failing = cluster.awaitLeader(null);
+            assertThat(writeSurely(cluster.node(failing), put("before"))).startsWith("revision");
+
+            cluster.node(failing).replica().store().state().log().fail(FaultPlan.inputOutputError());
+
+            assertThat(writeSurely(cluster.node(cluster.other(failing)), put("after")))
+                    .startsWith("revision");
+            InProcessCluster.until(
+                    "the node says why it has failed",
+                    () -> String.valueOf(cluster.node(failing).unready()).contains("Input/output error"));
+        }
+    }
+
     @Test
     void anyNodeWaitsForARevisionThatAnotherHasTold() throws Exception {
         try (InProcessCluster cluster = InProcessCluster.calm()) {
