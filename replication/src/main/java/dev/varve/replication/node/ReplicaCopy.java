@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The outcome of an attempt to make the {@link SavedCopy} of a replica. After a failure, the replica is neither changed nor
- * deleted.
+ * The outcome of an attempt to make the {@link SavedCopy} of a replica. After a failure, the replica is neither changed
+ * nor deleted.
  *
  * @param path the directory on that node; null after a failure
  * @param trouble why there is no copy, or null

@@ -208,8 +208,8 @@ public final class LogScanner {
     }
 
     /**
-     * Returns the offset up to which the segment was on the device when the store was last idle or closed, from the mark
-     * in its last bytes; 0 if there is no mark.
+     * Returns the offset up to which the segment was on the device when the store was last idle or closed, from the
+     * mark in its last bytes; 0 if there is no mark.
      */
     public int markedEnd() throws IOException {
         int at = limit - RecordHeader.BYTES;
