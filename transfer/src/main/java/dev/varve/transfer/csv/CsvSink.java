@@ -13,8 +13,8 @@ import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A table with the columns {@link CsvLayout#EXPORTED}. A key or value that text cannot hold, or that a spreadsheet would
- * compute, stands in base64 in a column of its own.
+ * A table with the columns {@link CsvLayout#EXPORTED}. A key or value that text cannot hold, or that a spreadsheet
+ * would compute, stands in base64 in a column of its own.
  */
 public final class CsvSink implements Sink {
 

@@ -142,7 +142,7 @@ public final class CsvSource implements Source {
         }
     }
 
-    /** Returns whether a row is the beginning of another file. An export writes a key with a byte order mark as it is. */
+    /** Returns whether a row begins another file. An export writes a key with a byte order mark as it is. */
     private boolean beginsAnotherFile(CsvReader.Row row) {
         CsvReader.Cell first = row.cells().getFirst();
         int length = Math.min(MARK.length, first.bytes().length);
