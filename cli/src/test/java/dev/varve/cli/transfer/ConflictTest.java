@@ -245,6 +245,36 @@ class ConflictTest extends AdviceFixture {
     }
 
     @Test
+    @Follows("Add --finish to keep the data of Varve. Only if you can do without them, add --restart.")
+    void aNewCopyOfAnUnfinishedMoveDeletesNoWriteOfAProgram() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "repl-backlog-size 16kb");
+        send(redis, "MSET a 1 b 1");
+        for (String advice : List.of("--finish", "--restart")) {
+            String prefix = advice.substring(2) + "/";
+            String line = "import " + as("", redis) + " --follow --prefix " + prefix;
+            for (int run = 0; run < 2; run++) { // The second run copies again, since only other keys were written.
+                Process killed = launch(line + " --url " + url(server));
+                awaitOutput(killed, "Following: ");
+                killed.destroyForcibly().waitFor();
+                eval(redis, "for i = 1, 20 do redis.call('SET', 'b', string.rep('x', 50000)) end");
+                call(varve(), "INCR elsewhere");
+            }
+            send(varve(), "INCR " + prefix + "a", "RPUSH " + prefix + "orders new");
+            fails(line);
+            assertThat(said()).contains("such as '" + prefix + "a', '" + prefix + "orders'");
+            if (advice.equals("--finish")) {
+                works(line.replace("--follow", advice));
+            } else {
+                new Import(as("", redis), "--prefix", prefix, advice)
+                        .following()
+                        .finish();
+            }
+        }
+        assertThat(call(varve(), "GET finish/a") + call(varve(), "GET restart/a"))
+                .isEqualTo("21");
+    }
+
+    @Test
     void anExportKeepsWhatRedisGetsMeanwhile() throws Exception {
         send(varve(), "SET a older", "RPUSH b older", "SADD c 1", "EXPIRE b 9000");
         RedisAddress redis = startRedis();

@@ -83,10 +83,9 @@ public final class DirectorySink implements FileSink {
                 throw e;
             }
         } catch (FileAlreadyExistsException e) {
-            if (has(file, value)) {
-                return null;
+            if (!has(file, value)) {
+                throw new TransferException("The file " + file + " exists already. Use --overwrite to replace it.", e);
             }
-            throw new TransferException("The file " + file + " exists already. Use --overwrite to replace it.", e);
         }
         syncs.add(file);
         return null;

@@ -59,7 +59,7 @@ public final class Move {
      * @param patience how long the source or the target may be away
      * @param parallel how many requests a copy has in flight
      * @param restarts whether to copy again, although the position allows to go on
-     * @param overwrites whether the libraries of functions that the target has may be replaced
+     * @param overwrites whether the libraries of functions, and what programs have written, may be replaced
      * @param mirrors whether the keys of the scope are to be replaced
      * @param isConfirmed whether they may be deleted for that
      * @param allowsEmptySource whether they may be deleted although the source has lost its keys
@@ -276,7 +276,11 @@ public final class Move {
 
     /** Returns whether a key is a reminder for later imports: neither data, nor the position of an unfinished move. */
     public static boolean isMark(byte[] key) {
-        return RedisKey.isState(key) && (isFinishedMark(key) || StoredReplicas.isKey(key) || LibraryCopy.isKey(key));
+        return RedisKey.isState(key)
+                && (isFinishedMark(key)
+                        || StoredReplicas.isKey(key)
+                        || LibraryCopy.isKey(key)
+                        || OtherWriters.isKey(key));
     }
 
     /** Returns whether a key of Varve only says that a move has finished. */

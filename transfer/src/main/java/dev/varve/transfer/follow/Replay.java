@@ -117,6 +117,10 @@ final class Replay implements AutoCloseable {
 
     /** Forgets the position, and deletes the keys of this master. */
     void beginCopy() {
+        Position reached = position();
+        if (reached != null && reached.ticket() == null && !move.overwrites()) { // A ticket's step has no position.
+            new OtherWriters(move, slots).requireNone();
+        }
         stored = move.reset(slots);
         if (hasKeys) {
             delete(scope.databases());
