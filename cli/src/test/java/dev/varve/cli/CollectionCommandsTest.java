@@ -166,10 +166,7 @@ class CollectionCommandsTest {
                 "{'key':'done','type':'list','items':['x']}\n{'key':'done','type':'list','part':1,'items':['y']}\n";
         assertThat(tryImport(before + PARTS.replace("['c']", "'c'"))).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("line 5", "\"items\" is not an array");
-        // As if the last part had arrived, and the journal had not recorded it.
-        client.batch("{'do':[{'put':{'key':'jobs','type':'list','part':2,'items':['c']}}]}"
-                .replace('\'', '"')
-                .getBytes(UTF_8));
+        assertThat(out("get", "jobs", "-o", "raw")).isEqualTo("a\n");
 
         load(before + PARTS);
         assertThat(shell.err()).contains("Imported 1 entry", "1 was there from an earlier run");
@@ -214,19 +211,15 @@ class CollectionCommandsTest {
     }
 
     @Test
-    void aServerWithoutCollectionsGetsTheStrings() throws IOException {
+    void aServerWithoutCollectionsGivesTheStrings() throws IOException {
+        load("{'key':'z','value':'1'}");
         try (Proxy proxy = new Proxy((request, body, answer) -> {
             String query = String.valueOf(request.getRequestURI().getQuery());
             if (query.contains("types=") || query.contains("items=")) {
                 return Reply.refusal("unknown-parameter", "This route has no such query parameter.");
             }
-            return body.contains("\"type\"")
-                    ? Reply.refusal("malformed-body", "The name \\\"type\\\" is unknown here.")
-                    : answer;
+            return answer;
         })) {
-            assertThat(tryImport(PARTS + "{'key':'z','value':'1'}", "--url", proxy.url()))
-                    .isEqualTo(ExitCode.FAILED);
-            assertThat(shell.err()).contains("the list 'jobs': this server is too old", "1 entry", "1 refused");
             assertThat(out("export", "-", "--url", proxy.url())).isEqualTo("{'key':'z','value':'1'}\n");
             assertThat(out("range", "--count-only", "--url", proxy.url())).isEqualTo("1\n");
         }

@@ -170,7 +170,7 @@ class LongStringsTest extends FollowFixture {
         bytes[new String(bytes, ISO_8859_1).lastIndexOf("long") - 30] ^= 1; // The checksum in the directory.
         Files.write(zip, bytes);
         send(varve(), "SET long old");
-        run(ExitCode.FAILED, "import", zip.toString(), "--keep-going");
+        run(ExitCode.FAILED, "import", zip.toString(), "--keep-going", "--overwrite");
         assertThat(shell.err()).contains("'long'", "is damaged");
         assertThat(call(varve(), "STRLEN long") + call(varve(), "GET z")).isEqualTo("32");
     }
