@@ -133,6 +133,9 @@ class CollectionCommandsTest {
         assertThat(out("export", "-")).isEqualTo(hash);
 
         assertThat(tryImport(hash.replace("4000000000000", "soon"))).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("keeps them: 'h'");
+        assertThat(tryImport(hash.replace("4000000000000", "soon"), "--overwrite"))
+                .isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("the deadline of a field is not a number of milliseconds");
     }
 

@@ -128,7 +128,7 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
-    @Follows({"To merge the files, import one after the other, without --mirror."})
+    @Follows({"To merge the files, import one after the other, with --overwrite in place of --mirror."})
     void snapshotsOfDifferentDaysAreNotMixed() throws Exception {
         String monday = snapshot("monday.rdb", List.of("ended", "city"));
         String tuesday = snapshot("tuesday.rdb", List.of("city"));
@@ -138,7 +138,7 @@ class RedisBackupsTest extends RedisFixture {
         assertThat(stored()).isEmpty();
 
         run(OK, "import", monday);
-        run(OK, "import", tuesday);
+        run(OK, "import", tuesday, "--overwrite");
         assertThat(call(varve(), "GET city")).isEqualTo("tuesday.rdb");
     }
 

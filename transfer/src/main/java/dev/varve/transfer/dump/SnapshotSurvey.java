@@ -64,10 +64,11 @@ final class SnapshotSurvey implements RdbFile.Visitor {
             }
             SharedKeys.Shared key = shared == null ? null : shared.find();
             if (key != null) {
-                throw new TransferException(files.get(key.first()) + " and " + files.get(key.second())
-                        + " both have the key " + Keys.show(key.name()) + " in database " + key.database()
-                        + ", so they may be of a master and its replica, or of different days. Name one file for"
-                        + " each shard. To merge the files, import one after the other, without --mirror.");
+                throw new TransferException(
+                        files.get(key.first()) + " and " + files.get(key.second())
+                                + " both have the key " + Keys.show(key.name()) + " in database " + key.database()
+                                + ", so they may be of a master and its replica, or of different days. Name one file for"
+                                + " each shard. To merge the files, import one after the other, with --overwrite in place of --mirror.");
             }
             return new Result(contentBytes, survey.slots.gap());
         }

@@ -28,6 +28,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.NoSuchElementException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -68,21 +69,30 @@ final class ExistingKeys {
     static final class Contents {
         private final List<KeySummary> summaries = new ArrayList<>(1);
         private final Summarizer summarizer = new Summarizer(CLOCK, summaries::add);
+        private boolean isMalformed;
 
         Contents add(Listed listed) {
             switch (listed) {
                 case Entry entry -> summarizer.add(entry);
-                case CollectionPart part -> summarizer.add(part);
+                case CollectionPart part -> addPart(part);
                 case CollectionInfo _ -> throw new IllegalArgumentException("a summary needs the items");
             }
             return this;
         }
 
-        /** Returns null if there is no key, as after parts without items. */
+        private void addPart(CollectionPart part) {
+            try {
+                summarizer.add(part);
+            } catch (IllegalArgumentException | IndexOutOfBoundsException | NoSuchElementException e) {
+                isMalformed = true; // The server would refuse it, so it equals no stored key.
+            }
+        }
+
+        /** Returns null if the parts make no key, as when they have no items. */
         @Nullable
         KeySummary end() {
             summarizer.end();
-            return summaries.isEmpty() ? null : summaries.getLast();
+            return isMalformed || summaries.isEmpty() ? null : summaries.getLast();
         }
     }
 
