@@ -45,9 +45,7 @@ final class Authorities {
         CertificateException cause;
         byte[] bytes = Files.readAllBytes(file);
         String text = TextEncoding.decode(bytes); // Without a byte order mark; null for a binary certificate.
-        // Files that were joined have further marks, each of which would hide the certificate behind it.
-        byte[] certificates = text == null ? bytes : text.replace("\uFEFF", "").getBytes(StandardCharsets.UTF_8);
-        try (InputStream in = new ByteArrayInputStream(certificates)) {
+        try (InputStream in = new ByteArrayInputStream(text == null ? bytes : text.getBytes(StandardCharsets.UTF_8))) {
             CertificateFactory factory = CertificateFactory.getInstance("X.509");
             while (true) {
                 found.add(factory.generateCertificate(in));

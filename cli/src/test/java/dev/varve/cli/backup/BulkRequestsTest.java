@@ -49,14 +49,7 @@ class BulkRequestsTest {
         node.createContext("/", BulkRequestsTest::answer);
         node.start();
         url = "https://127.0.0.1:" + node.getAddress().getPort();
-        // As after cat of two files from Windows: the authority stands behind a second byte order mark.
-        X509Bundle other = new CertificateBuilder()
-                .subject("CN=other")
-                .setIsCertificateAuthority(true)
-                .buildSelfSigned();
-        Path file = Files.writeString(
-                directory.resolve("ca.pem"),
-                "\uFEFF" + other.getCertificatePEM() + "\uFEFF" + authority.getCertificatePEM());
+        Path file = Files.writeString(directory.resolve("ca.pem"), authority.getCertificatePEM());
         bulk = new BulkRequests(url, ClientOptions.defaults().withTlsCa(file).tls());
     }
 
