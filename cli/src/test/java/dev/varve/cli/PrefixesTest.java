@@ -46,6 +46,8 @@ class PrefixesTest {
         shell.environment.put("XDG_STATE_HOME", directory.resolve("state").toString());
         Files.writeString(directory.resolve("in.ndjson"), "{\"key\":\"2/queue\",\"value\":\"other\"}\n");
         assertThat(run("put @redis-db/12/queue job", "")).isZero();
+        assertThat(run("put @redis-db/1/queue job", "")).isZero(); // An undo fails if it finds no key.
+        assertThat(run("put cache:*page text", "")).isZero();
         assertThat(run("backup create DIR/repository", "")).as(shell::err).isZero();
     }
 
