@@ -26,7 +26,7 @@ export function show(view) {
     render(files, disks(history, all, sharded));
   }
   const prefixes = space(view, (usage) => counted(usage).catch(() => {}));
-  view.root.append(warnings, prefixes.element, limits, h('div', 'grid', files, damage));
+  view.root.append(warnings, prefixes.element, limits, files, damage);
   view.onchange = prefixes.update;
   let running = false;
 
