@@ -131,7 +131,7 @@ class LongStringsTest extends FollowFixture {
     private void assertRefused(List<String> lines) throws IOException {
         Files.write(Path.of(file("cut.ndjson")), lines);
         run(ExitCode.FAILED, "import", file("cut.ndjson"), "--resume", file("journal"), "--keep-going");
-        assertThat(shell.err()).containsAnyOf("lacks the parts before", "follows part", "break off");
+        assertThat(shell.err()).containsAnyOf("lacks the parts before", "does not follow part", "break off");
     }
 
     @Test
