@@ -571,7 +571,9 @@ public final class ReplicaNode implements AutoCloseable {
 
         @Override
         public void failed(Throwable cause) {
-            failure = failure == null ? cause : failure;
+            IOException ofStore = state.failure(); // JRaft's error names only the part that has failed.
+            Throwable reason = ofStore == null ? cause : ofStore;
+            failure = failure == null ? reason : failure;
             listener.failed(failure);
         }
     }

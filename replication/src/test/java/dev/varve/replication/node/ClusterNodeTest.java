@@ -324,7 +324,7 @@ class ClusterNodeTest {
 
     /** The log fails without an append, as when the fsync of its durable mark fails. */
     @Test
-    void anIdleLeaderWhoseLogFailsIsReplaced() throws Exception {
+    void aLeaderWhoseLogFailsBetweenWritesIsReplacedAndSaysWhy() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             String failing = cluster.awaitLeader(null);
             assertThat(writeSurely(cluster.node(failing), put("before"))).startsWith("revision");
