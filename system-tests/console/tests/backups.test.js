@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openDialog, paste, submit } from '../harness/actions.js';
+import { openDialog, paste, press, submit } from '../harness/actions.js';
 import { assertAccessible, eventually, startServer, test } from '../harness/index.js';
 import { VARVE } from '../harness/node.js';
 import { scratch } from '../harness/setup.js';
@@ -160,7 +160,8 @@ test('the commands that undo a delete and restore a store work when pasted', asy
   assert.equal(String(await server.get('my tmp/a')), 'old');
 
   await server.put('my tmp/b', 'written just before the delete');
-  await submit(dialog, 'Delete');
+  await press(dialog, 'Delete');
+  await submit(dialog, 'Delete anyway');
   assert.equal(await server.get('my tmp/b'), null);
   await eventually(() => paste(server, page.getByRole('main'), 'restore'));
   assert.equal(String(await server.get('my tmp/b')), 'written just before the delete');
