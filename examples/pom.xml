@@ -15,7 +15,7 @@
   <dependencies>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-storage</artifactId>
+      <artifactId>varve-embedded</artifactId>
     </dependency>
   </dependencies>
 </project>

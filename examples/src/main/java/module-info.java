@@ -1,6 +1,6 @@
 /** Examples for the embedded store. */
 module dev.varve.examples {
-    requires dev.varve.storage;
+    requires dev.varve.embedded;
     requires static transitive org.jspecify;
 
     exports dev.varve.examples;

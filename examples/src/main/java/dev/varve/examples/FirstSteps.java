@@ -2,9 +2,9 @@ package dev.varve.examples;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import java.io.PrintStream;
 import java.nio.file.Path;
@@ -20,7 +20,7 @@ public final class FirstSteps {
     }
 
     static void run(Path directory, PrintStream out) {
-        try (Store store = Store.open(directory, StoreOptions.defaults())) {
+        try (EmbeddedStore store = EmbeddedStore.open(directory, StoreOptions.defaults())) {
             store.put(bytes("planet/3/earth"), bytes("12756 km"));
             store.put(bytes("planet/4/mars"), bytes("6792 km"));
             store.put(bytes("planet/9/pluto"), bytes("2377 km"));
@@ -29,7 +29,7 @@ public final class FirstSteps {
         }
 
         // A write is durable when it returns. After a kill at this point, the store would have the same data.
-        try (Store store = Store.open(directory, StoreOptions.defaults())) {
+        try (EmbeddedStore store = EmbeddedStore.open(directory, StoreOptions.defaults())) {
             byte[] pluto = store.get(bytes("planet/9/pluto"));
             out.println("pluto: " + (pluto == null ? "not a planet" : text(pluto)));
             try (Cursor planets = store.range(KeyRange.prefix(bytes("planet/")))) {

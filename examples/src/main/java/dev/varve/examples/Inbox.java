@@ -2,36 +2,39 @@ package dev.varve.examples;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.embedded.EmbeddedStore;
+import dev.varve.embedded.Update;
 import dev.varve.storage.Cursor;
-import dev.varve.storage.Durability;
+import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
-import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.WriteBatch;
 import java.io.PrintStream;
+import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores messages by user and number. One batch writes a message and updates the user's message count. A descending
- * range reads the newest messages. A snapshot shows the state at one moment.
+ * Stores messages by user and number. One update writes messages and the user's message count, on the condition that
+ * the count is unchanged, so any number of threads may deliver. A descending range reads the newest messages. A
+ * snapshot shows the state at one moment.
  *
  * <pre>
  *   message/USER/ and 8 bytes, the number, most significant first   the text
  *   count/USER                                                      8 bytes, the number of messages
  * </pre>
+ *
+ * <p>USER is URL-encoded, so that no user's prefix covers the keys of another user.
  */
 public final class Inbox {
 
-    private final Store store;
+    private final EmbeddedStore store;
 
-    private Inbox(Store store) {
+    Inbox(EmbeddedStore store) {
         this.store = store;
     }
 
@@ -41,7 +44,7 @@ public final class Inbox {
     }
 
     static void run(Path directory, PrintStream out) {
-        try (Store store = Store.open(directory, StoreOptions.defaults())) {
+        try (EmbeddedStore store = EmbeddedStore.open(directory, StoreOptions.defaults())) {
             Inbox inbox = new Inbox(store);
             for (int i = 1; i <= 5; i++) {
                 inbox.deliver("ada", "message " + i + " to Ada");
@@ -52,33 +55,32 @@ public final class Inbox {
                 out.println("before: " + count(before.get(countKey("ada"))) + ", now: " + inbox.count("ada"));
             }
             out.println("newest: " + inbox.newest("ada", 2));
-            out.println("imported: " + inbox.deliverAll("grace", List.of("one", "two", "three")));
+            out.println("imported: " + inbox.deliver("grace", "one", "two", "three"));
         }
     }
 
-    /** Stores a message. It is durable when this method returns. */
-    private void deliver(String user, String message) {
-        store.write(delivery(user, count(user), message), Durability.LEADER);
-    }
-
-    private static WriteBatch delivery(String user, long number, String message) {
-        return new WriteBatch().put(messageKey(user, number), bytes(message)).put(countKey(user), number(number + 1));
-    }
-
-    /** Stores messages without waiting for each, so that they share fsyncs. Returns the user's message count. */
-    private long deliverAll(String user, List<String> messages) {
-        long number = count(user);
-        List<CompletableFuture<Long>> writes = new ArrayList<>();
-        for (String message : messages) {
-            writes.add(store.writeAsync(delivery(user, number++, message), Durability.LEADER));
+    /** Stores messages, all or none. They are durable when this method returns. Returns the user's message count. */
+    long deliver(String user, String... messages) {
+        byte[] countKey = countKey(user);
+        while (true) {
+            Entry counted = store.getEntry(countKey);
+            Update update = counted == null
+                    ? new Update().ifAbsent(countKey)
+                    : new Update().ifRevision(countKey, counted.revision());
+            long count = count(counted == null ? null : counted.value());
+            for (String message : messages) {
+                update.put(messageKey(user, count++), bytes(message));
+            }
+            if (store.update(update.put(countKey, number(count))).applied()) {
+                return count;
+            }
+            // Another thread was first, and has taken these numbers.
         }
-        writes.forEach(CompletableFuture::join);
-        return count(user);
     }
 
-    private List<String> newest(String user, int limit) {
+    List<String> newest(String user, int limit) {
         List<String> messages = new ArrayList<>();
-        try (Cursor cursor = store.range(KeyRange.prefix(bytes("message/" + user + "/")), Order.DESCENDING)) {
+        try (Cursor cursor = store.range(KeyRange.prefix(messagePrefix(user)), Order.DESCENDING)) {
             while (messages.size() < limit && cursor.next()) {
                 messages.add(new String(cursor.value(), UTF_8));
             }
@@ -86,7 +88,7 @@ public final class Inbox {
         return messages;
     }
 
-    private long count(String user) {
+    long count(String user) {
         return count(store.get(countKey(user)));
     }
 
@@ -95,11 +97,15 @@ public final class Inbox {
     }
 
     private static byte[] countKey(String user) {
-        return bytes("count/" + user);
+        return bytes("count/" + URLEncoder.encode(user, UTF_8));
+    }
+
+    private static byte[] messagePrefix(String user) {
+        return bytes("message/" + URLEncoder.encode(user, UTF_8) + "/");
     }
 
     private static byte[] messageKey(String user, long number) {
-        byte[] prefix = bytes("message/" + user + "/");
+        byte[] prefix = messagePrefix(user);
         return ByteBuffer.allocate(prefix.length + Long.BYTES)
                 .put(prefix)
                 .putLong(number)

@@ -58,7 +58,7 @@ final class Rules {
                     List.of("server", "redis", "backup", "transfer", "client", "commands", "protocol", "storage")),
             Map.entry("testkit", List.of("storage")),
             Map.entry("bench", List.of("cli", "client", "storage")),
-            Map.entry("examples", List.of("storage")));
+            Map.entry("examples", List.of("embedded", "storage")));
 
     /**
      * Packages of a module; each may use those before it. The empty name stands for the package of the module itself.
