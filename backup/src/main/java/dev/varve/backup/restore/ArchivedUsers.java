@@ -1,6 +1,7 @@
 package dev.varve.backup.restore;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.catalog.Timeline;
@@ -98,7 +99,7 @@ final class ArchivedUsers {
         if (unreadable != null && !users.complete) {
             throw new BackupException(
                     unreadable.getMessage() + " It may have later removals of users and secrets. Repeat the command."
-                            + " If the error stays, move that object out of the repository.",
+                            + " If the error stays, give --old-users to restore the users as they were.",
                     unreadable);
         }
         return users;
@@ -180,15 +181,18 @@ final class ArchivedUsers {
         for (BackupName name : timelines(periods)) {
             follow(new Timeline(catalog.repository().objects(), name), null, state);
         }
+        complete &= state.index >= last.lastIndex();
         if (last.equals(catalog.periods().getLast())) {
             Set<BackupName> anchored = timelines(catalog.periods());
+            boolean wasComplete = complete;
             for (Timeline timeline : Timeline.list(catalog.repository().objects())) {
                 if (timeline.name().incarnation() == last.incarnation() && !anchored.contains(timeline.name())) {
                     follow(timeline, last, state);
                 }
             }
+            // With shards each backup stores a short timeline first. An unfinished one does not extend the repository.
+            complete |= wasComplete && ClusterCatalog.hasShards(catalog.repository());
         }
-        complete &= state.index >= last.lastIndex();
         ends.add(state.rows);
     }
 

@@ -54,7 +54,7 @@ final class ClusterRestore {
     private long deletedKeys;
     private long expiringKeys;
     private int users;
-    private LaterUsers laterUsers;
+    private LaterUsers laterUsers = LaterUsers.UNREAD;
 
     /** @param cluster null for one machine, which takes the name of the node whose root was backed up */
     ClusterRestore(
@@ -71,7 +71,6 @@ final class ClusterRestore {
         this.environment = environment;
         this.progress = progress;
         this.moment = plan.moment();
-        this.laterUsers = LaterUsers.unread(options.users());
         SortedMap<Integer, Long> sizes = new TreeMap<>();
         plan.shards().forEach(shard -> sizes.put(shard, sizeBytes(shard)));
         this.places = this.cluster.deal(sizes);

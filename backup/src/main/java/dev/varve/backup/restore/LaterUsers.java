@@ -20,6 +20,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +29,6 @@ import org.jspecify.annotations.Nullable;
  * @param names the users that were added, changed or removed since the moment
  * @param applied the {@link Revocations} that the restored store has
  * @param undone the users that lack a later addition
- * @param complete false if a gap or damage may hide further changes, or if they were not read
  * @param administrators the restored users with the right {@code admin}
  * @param locked true if the applied changes leave none of them a valid secret
  */
@@ -36,20 +36,18 @@ public record LaterUsers(
         List<String> names,
         List<UserDifference> applied,
         List<String> undone,
-        boolean complete,
         List<String> administrators,
         boolean locked) {
 
-    /** Returns the result of a restore that does not look for later changes. */
-    static LaterUsers unread(UserPolicy policy) {
-        return new LaterUsers(List.of(), List.of(), List.of(), policy == UserPolicy.DROP, List.of(), false);
-    }
+    /** The result of a restore that does not look for later changes. */
+    static final LaterUsers UNREAD = new LaterUsers(List.of(), List.of(), List.of(), List.of(), false);
 
     /**
      * Writes the later removals into an unfinished store.
      *
      * @param catalog that of the root
      * @param period the period that has the moment
+     * @throws BackupException if a gap or damage may hide a removal
      */
     static LaterUsers apply(
             ReplayedStore replayed, Catalog catalog, Period period, RestoredMoment moment, ProgressListener progress)
@@ -70,6 +68,9 @@ public record LaterUsers(
         long nowMicros = replayed.nowMicros();
         SortedMap<String, User> restored = Revocations.apply(then, later, nowMicros);
         List<UserDifference> applied = differences(then, restored);
+        if (!archived.isComplete()) {
+            throw incomplete(applied);
+        }
         for (UserDifference difference : applied) {
             write(replayed.store(), difference.name(), restored.get(difference.name()));
         }
@@ -77,12 +78,20 @@ public record LaterUsers(
                 namesThatDiffer(then, later),
                 applied,
                 namesThatDiffer(restored, later.isEmpty() ? later : List.of(later.getLast())),
-                archived.isComplete(),
                 restored.values().stream()
                         .filter(user -> user.has(Right.Kind.ADMIN))
                         .map(User::name)
                         .toList(),
                 !applied.isEmpty() && !Revocations.hasAdministrator(restored, nowMicros));
+    }
+
+    private static BackupException incomplete(List<UserDifference> known) {
+        String names = known.stream().map(UserDifference::name).collect(Collectors.joining(", "));
+        return new BackupException("Cannot read which users and secrets were removed after the moment: the repository"
+                + " has a gap or damage after it. 'varve backup verify' names damaged objects. If the store still runs,"
+                + " make a new backup, and repeat the command. Otherwise give --old-users to restore the users as they"
+                + " were, and repeat the removals."
+                + (known.isEmpty() ? "" : " The readable part changes these users: " + names + "."));
     }
 
     /** Like a server, it takes a row that it cannot read for a user who may do nothing. */

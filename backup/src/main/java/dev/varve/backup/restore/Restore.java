@@ -74,12 +74,12 @@ public final class Restore {
         return run(repository, environment, directory, options, cluster, true, progress);
     }
 
-    /** Restores the latest moment with any number of shards, for a caller that opens one at a time. */
+    /** Restores the latest moment with any number of shards, for a caller that opens one at a time and serves none. */
     public static RestoreResult forDrill(
             OpenRepository repository, Environment environment, Path directory, ProgressListener progress)
             throws IOException {
-        return requireNonNull(
-                run(repository, environment, directory, RestoreOptions.to(Moment.LATEST), null, false, progress));
+        RestoreOptions options = new RestoreOptions(Moment.LATEST, DeadlinePolicy.KEEP, UserPolicy.OLD);
+        return requireNonNull(run(repository, environment, directory, options, null, false, progress));
     }
 
     private static @Nullable RestoreResult run(
@@ -122,7 +122,7 @@ public final class Restore {
             StoreRestore store = replayed.store();
             LaterUsers later = options.users() == UserPolicy.APPLY_REMOVALS
                     ? LaterUsers.apply(replayed, plan.catalog(), plan.period(), replayed.moment(), progress)
-                    : LaterUsers.unread(options.users());
+                    : LaterUsers.UNREAD;
             int users = countUsers(store.state());
             deleteRows(store, options.users() == UserPolicy.DROP);
             DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), false, progress);

@@ -138,7 +138,8 @@ record RestorePlan(
     private static RestorePlan latest(Catalog catalog, List<PieceName> ends, ProgressListener progress)
             throws BackupException {
         Period period = catalog.periods().getLast();
-        String remedy = " The latest moment that can be restored is " + end(period) + ".";
+        String remedy =
+                " The latest moment that can be restored is " + end(period) + ". With --data, that needs --old-users.";
         for (DamagedObjectException damage : catalog.damage()) {
             BackupName name = BackupName.parse(damage.object().replaceFirst(".*/", ""));
             if (name != null && mayBeLater(catalog, name, period)) {

@@ -313,6 +313,19 @@ class ClusterRestoreTest {
     }
 
     @Test
+    void anUnfinishedBackupOfShardsIsNoGapInTheChangesOfUsers() throws IOException {
+        cluster.writeRows(0, userRow("app write: #kept"));
+        start();
+        for (int i = 0; i < 3; i++) {
+            cluster.writeRows(0, userRow("app write: #kept"));
+        }
+        BackupCreation.create(destination, sources, WORK, context);
+        repository().objects().delete(repository().backupNames().getLast().object());
+
+        assertThat(usersAt(Moment.LATEST)).containsExactly("app write: #kept");
+    }
+
+    @Test
     @Tag("proof")
     void onlyADrillRestoresMoreShardsOntoOneMachineThanAServerHolds() throws IOException {
         write();

@@ -98,6 +98,17 @@ class LaterUsersTest {
         }
     }
 
+    private void assertRefusedAndNamesApp(Moment moment) throws IOException {
+        SimulatedEnvironment target = source.newMachine();
+        assertThatThrownBy(() -> source.restore(target, RestoreOptions.to(moment)))
+                .hasMessageContainingAll("gap or damage", "--old-users", "these users: app.");
+        assertThat(Restore.hasStore(target.environment(), DATA)).isFalse();
+        try (Restored restored =
+                source.restore(target, new RestoreOptions(moment, DeadlinePolicy.KEEP, UserPolicy.OLD))) {
+            assertThat(users(restored.store())).containsExactly(ANN, APP);
+        }
+    }
+
     @Test
     void theArchiveHasTheRemovalAlsoInsideTheEntryOfTheMoment() throws IOException {
         start();
@@ -109,7 +120,6 @@ class LaterUsersTest {
         assertThat(later.applied()).extracting(UserDifference::name).containsExactly("app");
         assertThat(later.names()).containsExactly("app", "later");
         assertThat(later.undone()).containsExactly("later");
-        assertThat(later.complete()).isTrue();
         assertThat(assertRestores(Moment.LATEST, ANN, REPLACED, "later read: #l", "old read: #o")
                         .names())
                 .isEmpty();
@@ -155,7 +165,7 @@ class LaterUsersTest {
         Moment moment = new Moment.OfBackup(first.name());
         String[] users = expected.values().toArray(String[]::new);
 
-        assertThat(assertRestores(moment, users).complete()).isTrue();
+        assertRestores(moment, users);
         source.store.compact();
         source.put("after", "the compaction");
         source.backUp();
@@ -174,7 +184,7 @@ class LaterUsersTest {
     }
 
     @Test
-    void piecesAfterAMissingOrDamagedOneStillCount() throws IOException {
+    void aMissingOrDamagedPieceIsRefusedUntilALaterBackupHasTheUsers() throws IOException {
         Moment moment = start();
         for (String key : List.of("first", "lost")) {
             source.put(key, "");
@@ -185,13 +195,15 @@ class LaterUsersTest {
         source.archive();
 
         source.objects.put(ArchivedStore.REPOSITORY.relativize(lost).toString(), out -> out.write(1));
-        assertThat(assertRestores(moment, ANN, REPLACED).complete()).isFalse();
+        assertRefusedAndNamesApp(moment);
         source.machine.files().delete(lost);
-        assertThat(assertRestores(moment, ANN, REPLACED).complete()).isFalse();
+        assertRefusedAndNamesApp(moment);
+        source.backUp();
+        assertRestores(moment, ANN, REPLACED);
     }
 
     @Test
-    void theArchiveStandsInForADamagedLaterBackup() throws IOException {
+    void aDamagedBackupAfterTheEndOfTheArchiveIsRefused() throws IOException {
         Moment moment = start();
         List<BackupFile> older = List.copyOf(source.repository().files().keySet());
         put(REPLACED);
@@ -204,7 +216,7 @@ class LaterUsersTest {
             }
         }
 
-        assertThat(assertRestores(moment, ANN, REPLACED).complete()).isFalse();
+        assertRefusedAndNamesApp(moment);
     }
 
     @Test

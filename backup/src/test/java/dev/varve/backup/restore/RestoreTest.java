@@ -90,6 +90,14 @@ class RestoreTest {
         return times;
     }
 
+    private String keysWithOldUsers(Moment moment) throws IOException {
+        assertThatThrownBy(() -> keys(moment)).hasMessageContainingAll("gap or damage", "--old-users");
+        RestoreOptions old = new RestoreOptions(moment, DeadlinePolicy.KEEP, UserPolicy.OLD);
+        try (Restored restored = source.restore(source.newMachine(), old)) {
+            return String.join("", restored.keys());
+        }
+    }
+
     private String keys(Moment moment) throws IOException {
         try (Restored restored = source.restore(moment)) {
             return String.join("", restored.keys());
@@ -374,7 +382,7 @@ class RestoreTest {
         source.machine.files().delete(pieces.get(pieces.size() - 2));
 
         refused(Moment.LATEST, "missing or damaged", BackupName.revisionText(source.store.incarnation(), 3));
-        assertThat(keys(source.revision(3))).isEqualTo("0ab");
+        assertThat(keysWithOldUsers(source.revision(3))).isEqualTo("0ab");
     }
 
     @Test
@@ -388,7 +396,7 @@ class RestoreTest {
 
         refused(Moment.LATEST, second.name() + " is damaged", "The latest moment that can be restored");
         refused(new Moment.OfBackup(second.name()), second.name() + " is damaged");
-        assertThat(keys(source.revision(1))).isEqualTo("a");
+        assertThat(keysWithOldUsers(source.revision(1))).isEqualTo("a");
     }
 
     @Test
@@ -405,7 +413,7 @@ class RestoreTest {
             assertThatThrownBy(() -> Store.open(DATA, StoreOptions.defaults(), target.environment()))
                     .hasMessageContaining("is not finished");
             if (folder.equals("log")) {
-                assertThat(keys(source.revision(5))).isEqualTo("0abcd");
+                assertThat(keysWithOldUsers(source.revision(5))).isEqualTo("0abcd");
             }
 
             source.machine.files().disk().flipBit(object, bit);

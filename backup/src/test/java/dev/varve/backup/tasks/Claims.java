@@ -15,7 +15,10 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Marker;
 import dev.varve.backup.repository.ObjectCipher;
 import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.restore.DeadlinePolicy;
 import dev.varve.backup.restore.Moment;
+import dev.varve.backup.restore.RestoreOptions;
+import dev.varve.backup.restore.UserPolicy;
 import dev.varve.backup.source.BackupStatus;
 import java.io.IOException;
 import java.time.Duration;
@@ -224,9 +227,10 @@ final class Claims {
                     throw new BackupException("There is no repository.");
                 }
                 if (passed.add(claim) && compared.add(needs(catalog, claim))) {
-                    assertThat(Scene.restored(
-                                    catalog.repository(),
-                                    new Moment.AtRevision(claim.site().incarnation, claim.revision())))
+                    // A claim is about keys. A later gap may hide changes of users.
+                    Moment moment = new Moment.AtRevision(claim.site().incarnation, claim.revision());
+                    RestoreOptions options = new RestoreOptions(moment, DeadlinePolicy.KEEP, UserPolicy.OLD);
+                    assertThat(Scene.restored(catalog.repository(), options))
                             .as("%s %s", subject, text(claim))
                             .isEqualTo(Scene.expected(claim.site().server.model, claim.revision()));
                 }

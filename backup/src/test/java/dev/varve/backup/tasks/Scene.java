@@ -13,6 +13,7 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.restore.Restore;
+import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.KeyRange;
@@ -177,8 +178,12 @@ final class Scene implements AutoCloseable {
 
     /** Restores a moment on a new disk, and returns its entries. */
     static List<String> restored(OpenRepository repository, Moment moment) throws IOException {
+        return restored(repository, RestoreOptions.to(moment));
+    }
+
+    static List<String> restored(OpenRepository repository, RestoreOptions options) throws IOException {
         Environment target = SimulatedEnvironment.create(7).environment();
-        var _ = Restore.run(repository, target, Server.DATA, moment);
+        var _ = Restore.run(repository, target, Server.DATA, options, ProgressListener.NONE);
         List<String> entries = new ArrayList<>();
         try (Store store = Store.open(Server.DATA, Server.OPTIONS, target);
                 Cursor cursor = store.range(KeyRange.all())) {

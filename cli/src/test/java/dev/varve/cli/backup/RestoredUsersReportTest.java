@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 class RestoredUsersReportTest {
 
-    private static List<String> lines(List<String> administrators, boolean complete) {
+    private static List<String> lines(List<String> administrators) {
         Right hostile = new Right(Right.Kind.READ, "\033[2J".getBytes(StandardCharsets.UTF_8));
         UserDifference ann = new UserDifference(
                 "ann",
@@ -27,7 +27,7 @@ class RestoredUsersReportTest {
                 List.of("k3v9x0ab"),
                 List.of(),
                 List.of());
-        LaterUsers later = new LaterUsers(List.of("ann"), List.of(ann), List.of(), complete, administrators, true);
+        LaterUsers later = new LaterUsers(List.of("ann"), List.of(ann), List.of(), administrators, true);
         RestoredMoment moment = new RestoredMoment(new BackupName(Instant.EPOCH, 1, 1), Instant.EPOCH, 1, 1);
         return RestoredUsersReport.lines(
                 new RestoreResult(moment, 2, 0, 0, 1, later, null), UserPolicy.APPLY_REMOVALS, Path.of("data"));
@@ -35,14 +35,14 @@ class RestoredUsersReportTest {
 
     @Test
     void withoutAnAdministratorsSecretItNamesTheCommandThatCreatesOne() {
-        assertThat(lines(List.of("ann"), true)).last().asString().endsWith("varve user secret ann --data data");
-        assertThat(lines(List.of(), true)).last().asString().endsWith("varve user add NAME --admin --data data");
+        assertThat(lines(List.of("ann"))).last().asString().endsWith("varve user secret ann --data data");
+        assertThat(lines(List.of())).last().asString().endsWith("varve user add NAME --admin --data data");
     }
 
     @Test
-    void itNamesAGapAndPrintsNoControlCharacterOfAPrefix() {
-        assertThat(String.join(" ", lines(List.of("ann"), false)))
-                .contains("loses secret k3v9x0ab", "may hide later changes")
+    void itPrintsNoControlCharacterOfAPrefix() {
+        assertThat(String.join(" ", lines(List.of("ann"))))
+                .contains("loses secret k3v9x0ab")
                 .doesNotContain("\033");
     }
 }
