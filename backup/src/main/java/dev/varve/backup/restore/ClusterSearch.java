@@ -4,7 +4,6 @@ import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.ClusterStart;
 import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.catalog.Moments;
-import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceStream;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.catalog.Track;
@@ -14,28 +13,19 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
-import dev.varve.commands.shards.Descriptor;
 import java.io.IOException;
 import java.time.Instant;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Predicate;
 
 /** Finds a moment in a repository that has shards. A moment before they were enabled gives one ordinary store. */
 final class ClusterSearch {
 
     private final ClusterCatalog catalog;
-
-    /** The last piece of each timeline, by shard. */
-    private final Map<Integer, List<PieceName>> ends = new HashMap<>();
+    private final ArchiveEnds ends;
 
     ClusterSearch(OpenRepository repository) throws IOException {
-        // Listed first, so that the catalog has these pieces even if a running command adds more.
-        ends.put(Descriptor.ROOT, RestorePlan.timelineEnds(repository));
-        for (int shard : repository.shards()) {
-            ends.put(shard, RestorePlan.timelineEnds(repository.shard(shard)));
-        }
+        this.ends = ArchiveEnds.list(repository);
         this.catalog = ClusterCatalog.read(repository);
     }
 
@@ -69,24 +59,14 @@ final class ClusterSearch {
         // If no archive ends at that revision, the link of a shard is lost.
         boolean hasEnded = starts.stream()
                 .flatMap(start -> start.tracks().stream())
-                .anyMatch(track -> track.settledRevision() == last.lastRevision() && !goesOnAfterAGap(track));
+                .anyMatch(track -> track.settledRevision() == last.lastRevision()
+                        && ends.afterAGap(track).findAny().isEmpty());
         if (laterBackup || !hasEnded) {
             throw new BackupException("The repository has later writes, but an object that they need is missing or"
                     + " damaged. 'varve backup verify' names damaged objects. The latest moment that can be restored is "
                     + RestorePlan.end(last) + ".");
         }
         return plan(starts, last.lastRevision());
-    }
-
-    private boolean goesOnAfterAGap(Track track) {
-        Period period = track.period();
-        // A timeline that has begun later may belong to a backup that was never finished.
-        return ends.getOrDefault(track.shard(), List.of()).stream()
-                .filter(end -> end.timeline().incarnation() == period.incarnation())
-                .filter(end -> end.lastIndex() > period.lastIndex())
-                .anyMatch(end -> end.timeline().equals(period.timeline())
-                        || (end.timeline().revision() <= track.first().revision()
-                                && end.until().isAfter(period.to())));
     }
 
     private Plan atTime(Instant time) throws IOException {

@@ -4,7 +4,10 @@ import dev.varve.backup.catalog.ArchivedEntry;
 import dev.varve.backup.catalog.ClusterStart;
 import dev.varve.backup.catalog.Track;
 import dev.varve.backup.catalog.TrackEntries;
+import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.shards.Descriptor;
@@ -15,6 +18,9 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.log.LogState;
 import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -26,6 +32,7 @@ import java.util.stream.Stream;
  */
 record ShardArchives(
         List<ClusterStart> starts,
+        ArchiveEnds ends,
         int shard,
         StagedDirectories directories,
         Environment environment,
@@ -76,6 +83,41 @@ record ShardArchives(
                 Times.ofMicros(end.timeMicros()),
                 end.lastIndex(),
                 end.nextRevision() - 1);
+    }
+
+    /**
+     * Returns the later writes that a store lacks because of a missing object.
+     *
+     * @param groups those of which the store is made
+     */
+    List<ShardStaging.Gap> gaps(List<Integer> groups, RestoredMoment end) {
+        List<ShardStaging.Gap> gaps = new ArrayList<>();
+        for (int group : groups) {
+            Track track = tracks(group).getFirst();
+            Stream.concat(ends.afterAGap(track).map(PieceName::until), laterBackups(track))
+                    .max(Comparator.naturalOrder())
+                    .ifPresent(until ->
+                            gaps.add(new ShardStaging.Gap(group, track.period().to(), until)));
+        }
+        if (!groups.contains(shard)) { // Its link is missing, or a piece before its split.
+            ends.of(shard, end.backup().incarnation())
+                    .map(PieceName::until)
+                    .max(Comparator.naturalOrder())
+                    .ifPresent(until -> gaps.add(new ShardStaging.Gap(shard, end.time(), until)));
+        }
+        return gaps;
+    }
+
+    /** Returns the times of backups after the end of a track. Their part of the root or of the shard may be lost. */
+    private Stream<Instant> laterBackups(Track track) {
+        Stream<BackupName> ofRoot = newest().getFirst().catalog().backups().stream()
+                .filter(backup -> backup.clusterRevision() > track.settledRevision())
+                .map(Backup::name);
+        Stream<BackupName> own =
+                track.catalog().lineage().names().stream().filter(name -> name.revision() > track.settledRevision());
+        return Stream.concat(ofRoot, own)
+                .filter(name -> name.incarnation() == track.first().incarnation())
+                .map(BackupName::time);
     }
 
     /** Makes a store the staged one of a shard. */

@@ -14,6 +14,7 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 
 /**
@@ -31,8 +32,12 @@ public final class ShardStaging {
      * @param node the node whose directory has it
      * @param moment the end of the archive; the earliest one if there are several
      * @param archives the groups whose archives it is made of
+     * @param gaps the writes that the repository has, but that the store lacks
      */
-    public record Result(int shard, String node, RestoredMoment moment, List<Integer> archives) {}
+    public record Result(int shard, String node, RestoredMoment moment, List<Integer> archives, List<Gap> gaps) {}
+
+    /** The archive of a shard reaches {@code until}, but a missing object ends its replay at {@code from}. */
+    public record Gap(int shard, Instant from, Instant until) {}
 
     private ShardStaging() {}
 
@@ -63,9 +68,10 @@ public final class ShardStaging {
                     + " that gets the shard. A new node must join the cluster first.");
         }
         String node = root.identity().nodeId().substring(0, separator);
+        ArchiveEnds ends = ArchiveEnds.list(repository);
         List<ClusterStart> starts =
                 starts(ClusterCatalog.read(repository), root.identity().incarnation());
-        ShardArchives archives = new ShardArchives(starts, shard, directories, environment, progress);
+        ShardArchives archives = new ShardArchives(starts, ends, shard, directories, environment, progress);
         boolean isArchived = !archives.tracks(shard).isEmpty();
         if (!isArchived && !root.isSharded()) {
             throw unknown(shard, node);
@@ -98,7 +104,7 @@ public final class ShardStaging {
             requireUnmerged(ShardArchives.own(shard, replayed.store()));
             RestoredMoment end = archives.end(shard, replayed.store());
             archives.stage(replayed.store(), shard);
-            return new Result(shard, node, end, List.of(shard));
+            return new Result(shard, node, end, List.of(shard), archives.gaps(List.of(shard), end));
         }
     }
 
@@ -116,7 +122,7 @@ public final class ShardStaging {
         }
         ShardAssembly assembly = new ShardAssembly(archives, wanted, level);
         RestoredMoment end = assembly.stage(catalogue.shards());
-        return new Result(wanted.id(), node, end, assembly.used());
+        return new Result(wanted.id(), node, end, assembly.used(), archives.gaps(assembly.used(), end));
     }
 
     private static void requireUnmerged(Descriptor shard) throws WrongShard {

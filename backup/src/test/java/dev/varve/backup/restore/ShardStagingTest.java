@@ -9,6 +9,7 @@ import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.tasks.BackupCreation;
 import dev.varve.backup.tasks.BackupRun;
 import dev.varve.backup.tasks.Destination;
 import dev.varve.backup.tasks.ShardedStores;
@@ -157,6 +158,65 @@ class ShardStagingTest {
             assertThatThrownBy(() -> stage(partner)).hasMessageContainingAll("merged into shard 4", "--empty");
         }
         assertThat(node.files().list(DATA.resolve("shards"))).containsExactlyInAnyOrder("3.staged", "4.staged");
+    }
+
+    private List<Path> objectsIn(String folder) {
+        return machine.files().disk().paths().stream()
+                .filter(path -> path.startsWith(Path.of("/repository", folder)))
+                .toList();
+    }
+
+    private void delete(List<Path> lost) throws IOException {
+        assertThat(lost).isNotEmpty();
+        for (Path object : lost) {
+            machine.files().delete(object);
+        }
+    }
+
+    @Test
+    void aMissingPieceEndsTheStoreAndIsNamed() throws IOException {
+        cluster.write(Map.of("z", "2"));
+        archive();
+        List<Path> kept = objectsIn("shards/2/log");
+        cluster.write(Map.of("z", "3"));
+        archive();
+        List<Path> lost = objectsIn("shards/2/log").stream()
+                .filter(piece -> !kept.contains(piece))
+                .toList();
+        cluster.write(Map.of("z", "4"));
+        archive();
+        assertThat(stage(2).gaps()).isEmpty();
+
+        delete(lost);
+
+        assertThat(stage(2).gaps()).singleElement().satisfies(gap -> {
+            assertThat(gap.shard()).isEqualTo(2);
+            assertThat(gap.until()).isAfter(gap.from());
+        });
+        assertThat(value(2, "z")).isEqualTo("2");
+        assertThat(stage(1).gaps()).isEmpty();
+    }
+
+    @Test
+    void aLaterBackupThatCannotBeRestoredIsNamed() throws IOException {
+        List<Path> kept = objectsIn("shards/1/backups");
+        machine.clock().advance(Duration.ofSeconds(10));
+        cluster.write(Map.of("a", "2", "z", "2"));
+        BackupCreation.create(
+                new Destination(objects, null, OptionalLong.empty()),
+                List.of(cluster.members().getFirst()),
+                WORK,
+                new TaskContext(machine.environment(), machine.clock()::advance, ProgressListener.NONE));
+        assertThat(stage(2).gaps()).isEmpty();
+
+        delete(objectsIn("shards/1/backups").stream()
+                .filter(backup -> !kept.contains(backup))
+                .toList());
+
+        for (int shard : List.of(1, 2)) {
+            assertThat(stage(shard).gaps()).extracting(ShardStaging.Gap::shard).containsExactly(shard);
+        }
+        assertThat(value(2, "z")).isEqualTo("1");
     }
 
     @Test

@@ -321,11 +321,11 @@ public final class RestoreCommand implements Callable<Integer> {
                 result = ShardStaging.run(open, environment, directory.toAbsolutePath(), id, progress);
             }
             var _ = Thread.interrupted(); // An interrupt could close standard output.
-            new RestoreReport(console, output.format())
+            int exitCode = new RestoreReport(console, output.format())
                     .staged(id, result, environment.wallClock().instant());
             console.out().flush();
+            return exitCode;
         }
-        return ExitCode.OK;
     }
 
     private int putBack(Environment environment, String urls, RestoreOptions options) throws IOException {

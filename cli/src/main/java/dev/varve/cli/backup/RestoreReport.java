@@ -9,6 +9,7 @@ import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredMoment;
 import dev.varve.backup.restore.ShardStaging;
 import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -63,26 +64,44 @@ final class RestoreReport {
         print("next", share == null ? List.of(accept) : List.of(start(share.cluster()), accept));
     }
 
-    void staged(int wanted, ShardStaging.Result result, Instant now) throws IOException {
+    /** Returns the exit code. */
+    int staged(int wanted, ShardStaging.Result result, Instant now) throws IOException {
+        int exitCode = result.gaps().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
         if (json) {
             Reports.printJson(console, out -> {
                 out.writeBooleanProperty("restored", true);
                 write(out, result.moment());
                 out.writeStringProperty("node", result.node());
                 out.writeNumberProperty("shard", result.shard());
+                Reports.writeObjects(out, "missing", result.gaps(), RestoreReport::write);
             });
-            return;
+            return exitCode;
         }
         String node = Reports.text(result.node());
         print("restored", List.of(describe(result.moment(), now)));
         print("shard", List.of(result.shard() + ", staged on node " + node));
         if (!result.archives().equals(List.of(wanted))) {
-            String groups = result.archives().stream()
-                    .map(id -> id == 0 ? "the store without shards" : "shard " + id)
-                    .collect(Collectors.joining(", "));
+            String groups = result.archives().stream().map(RestoreReport::group).collect(Collectors.joining(", "));
             print("keys", List.of("from " + groups + ", since the archive ends before shard " + wanted + " began"));
         }
+        print("missing", result.gaps().stream().map(RestoreReport::describe).toList());
         print("next", List.of("varve shards recover " + wanted + " --from " + node + " --restored"));
+        return exitCode;
+    }
+
+    private static String describe(ShardStaging.Gap gap) {
+        return "the writes of " + group(gap.shard()) + " from " + Times.show(gap.from()) + " to "
+                + Times.show(gap.until()) + ". An object is missing or damaged; 'varve backup verify' names it";
+    }
+
+    private static void write(JsonGenerator out, ShardStaging.Gap gap) {
+        out.writeNumberProperty("shard", gap.shard());
+        out.writeStringProperty("from", gap.from().toString());
+        out.writeStringProperty("until", gap.until().toString());
+    }
+
+    private static String group(int id) {
+        return id == 0 ? "the store without shards" : "shard " + id;
     }
 
     private static String shards(RestoreResult.Share share) {
