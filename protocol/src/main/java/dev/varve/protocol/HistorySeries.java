@@ -28,12 +28,12 @@ public enum HistorySeries {
     WRITTEN_BYTES("writtenBytes", "B/s"),
     /** The time for which pacing delayed writers. */
     WRITE_DELAY("writeDelay", "s/s"),
-    /** Log, value segments and tables. */
+    /** Log, value segments and tables. A file that shards share counts once. */
     FILE_BYTES("fileBytes", "B"),
     LIVE_BYTES("liveBytes", "B"),
     /** The log that is kept for recovery, watches, the archive and other nodes. It is part of both series before. */
     KEPT_LOG_BYTES("keptLogBytes", "B"),
-    /** The files of retired shards. Of the three series before, only {@link #FILE_BYTES} includes them. */
+    /** The files that only retired shards have. Of the three series before, only {@link #FILE_BYTES} includes them. */
     RETIRED_BYTES("retiredBytes", "B"),
     /** The free space of the file system with the data. */
     FREE_BYTES("freeBytes", "B"),

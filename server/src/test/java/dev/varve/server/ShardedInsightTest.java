@@ -88,9 +88,10 @@ class ShardedInsightTest {
             }
 
             History history = history(cluster, node);
-            assertThat(history.of(HistorySeries.RETIRED_BYTES).last())
-                    .isGreaterThan(2 << 20)
-                    .isLessThan(history.of(HistorySeries.FILE_BYTES).last());
+            assertThat(history.of(HistorySeries.FILE_BYTES).last())
+                    .as("the merged shard has a link to one value, and a copy of the other")
+                    .isBetween(3.0 * (1 << 20), 3.5 * (1 << 20));
+            assertThat(history.of(HistorySeries.RETIRED_BYTES).last()).isBetween(1.0 * (1 << 20), 1.5 * (1 << 20));
             assertThat(history.of(HistorySeries.LIVE_BYTES).last()).isBetween(2.0 * (1 << 20), 3.9 * (1 << 20));
             assertThat(get(cluster, node, "/metrics").lines().filter(line -> line.startsWith("varve_live_bytes ")))
                     .singleElement()

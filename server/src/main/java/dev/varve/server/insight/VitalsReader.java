@@ -14,10 +14,12 @@ import dev.varve.storage.StoreStats;
 import java.lang.management.ManagementFactory;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,6 +38,9 @@ public final class VitalsReader {
 
     /** The last sizes of each store, by its shard. */
     private Map<Integer, Sizes> sizes = Map.of();
+
+    /** The bytes that those sizes count more than once. */
+    private Map<HistorySeries, Long> shared = Map.of();
 
     private record Sizes(StoreStats stats, long keptLogBytes, long nanos) {}
 
@@ -76,7 +81,8 @@ public final class VitalsReader {
         vitals.gauges().put(HistorySeries.LEADER, leads ? 1.0 : 0.0);
         vitals.silentLags().putAll(SilentLags.of(view));
         Map<Integer, Sizes> now = new HashMap<>();
-        for (Replica replica : served.replicas()) {
+        List<Replica> replicas = served.replicas();
+        for (Replica replica : replicas) {
             Sizes each = sizes(replica.store(), vitals.nanos());
             now.put(replica.store().state().shard(), each);
             boolean retired = replica.isRetired();
@@ -92,7 +98,31 @@ public final class VitalsReader {
                 add(vitals.gauges(), HistorySeries.LAG, Math.max(0, replica.lag()));
             }
         }
+        if (replicas.size() > 1) {
+            shared = now.equals(sizes) ? shared : shared(replicas);
+            shared.forEach((series, bytes) ->
+                    vitals.gauges().computeIfPresent(series, (_, sum) -> Math.max(0, sum - bytes)));
+        }
         sizes = now;
+    }
+
+    /** A file that a serving shard has too does not count as retired, since the deletion of the other frees nothing. */
+    private static Map<HistorySeries, Long> shared(List<Replica> replicas) {
+        LinkedFiles linked = new LinkedFiles(
+                replicas.getFirst().store().state().environment().files());
+        Map<Boolean, List<Replica>> byRetired =
+                replicas.stream().collect(Collectors.partitioningBy(Replica::isRetired));
+        long serving = sharedBytes(linked, byRetired.getOrDefault(false, List.of()));
+        long retired = sharedBytes(linked, byRetired.getOrDefault(true, List.of()));
+        return Map.of(HistorySeries.FILE_BYTES, serving + retired, HistorySeries.RETIRED_BYTES, retired);
+    }
+
+    private static long sharedBytes(LinkedFiles linked, List<Replica> replicas) {
+        long bytes = 0;
+        for (Replica replica : replicas) {
+            bytes += linked.add(replica.store().state().fileSizes());
+        }
+        return bytes;
     }
 
     private Sizes sizes(Store store, long nanos) {

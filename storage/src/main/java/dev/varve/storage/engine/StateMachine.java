@@ -9,6 +9,8 @@ import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileKind;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -65,7 +67,10 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
@@ -762,6 +767,18 @@ public final class StateMachine implements Closeable {
     /** What the manifest says. */
     public ManifestState manifestState() {
         return directory.manifest().state();
+    }
+
+    /** The size of each segment and table. Reads no file. */
+    public Map<Path, Long> fileSizes() {
+        Map<Path, Long> sizes = new HashMap<>();
+        BiConsumer<FileName, Long> add =
+                (name, bytes) -> sizes.put(directory.path().resolve(name.toString()), bytes);
+        log().segments().all().forEach(segment -> add.accept(segment.name(), (long) segment.end()));
+        manifestState()
+                .tables()
+                .forEach(table -> add.accept(new FileName(FileKind.TABLE, table.id()), table.sizeBytes()));
+        return sizes;
     }
 
     /** The last checkpoint. */
