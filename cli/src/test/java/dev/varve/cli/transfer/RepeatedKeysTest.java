@@ -125,9 +125,10 @@ class RepeatedKeysTest {
         String second = "{'key':'l','type':'list','part':1,'items':['b']}\n";
         String other = "{'key':'m','value':'1'}\n";
         assertThat(losses(first + second + other + first + second)).isEmpty();
-        assertThat(losses(first + second + first)).contains("'l' in lines 1 and 3");
-        assertThat(losses(first + second + first + second.replace("'b'", "'c'")))
-                .contains("'l' in lines 1 and 3");
+        assertThat(losses(first + first.replace("'a'", "'c'"))).contains("'l' in lines 1 and 2");
+        assertThat(losses(first + second + other + first)).contains("'l' in lines 1 and 4");
+        assertThat(losses(first + second + other + first + second.replace("'b'", "'c'")))
+                .contains("'l' in lines 1 and 4");
         assertThat(losses(first + other + first.replace("list", "set"))).contains("'l' in lines 1 and 3");
         assertThat(losses(first + "{'key':'l','value':'a'}")).contains("'l' in lines 1 and 2");
         String etcd = "{'header':{},'kvs':[{'key':'YQ==','value':'MQ=='}],'count':1}\n";
@@ -139,6 +140,11 @@ class RepeatedKeysTest {
         String first = "{'key':'l','type':'list','part':0,'items':['a'],'ttl':'90s'}\n";
         String second = "{'key':'l','type':'list','part':1,'items':['b'],'ttl':'90s'}\n";
         assertThat(losses(first + second + first + (first + second + second.replace(":1", ":2")).replace("90s", "9s")))
+                .isEmpty();
+        String changed = first.replace("'a'", "'c'");
+        assertThat(losses(first + second + changed)).isEmpty();
+        assertThat(losses(first + changed + second)).isEmpty();
+        assertThat(losses(first.replace("'a'", "'a',".repeat(9000) + "'a'") + changed))
                 .isEmpty();
         assertThat(losses(first + "{'key':'l','type':'set','part':0,'items':[]}{'key':'l','value':'1'}"))
                 .isEmpty();

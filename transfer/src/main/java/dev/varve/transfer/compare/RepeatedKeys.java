@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Keys;
+import dev.varve.redis.ItemReader;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
@@ -27,7 +28,9 @@ import org.jspecify.annotations.Nullable;
 public final class RepeatedKeys implements AutoCloseable {
 
     private static final int NAMED_MAX = 5;
-    private static final int ATTEMPTS_MAX = 100;
+
+    /** An export fills a part far beyond this size before it begins the next one. */
+    private static final int SMALL_BYTES_MAX = ItemReader.PART_BYTES / 2;
 
     /** Two exports of one key have slightly different deadlines. */
     private static final long TOLERATED_MILLIS = 5_000;
@@ -41,11 +44,14 @@ public final class RepeatedKeys implements AutoCloseable {
     private final CRC32C low = new CRC32C();
     private final ByteBuffer length = ByteBuffer.allocate(Integer.BYTES);
 
-    /**
-     * The collections with one key that directly follow each other. The last may get further parts. An export begins a
-     * collection again after an outage, so an earlier one is dropped if the last one begins with the same parts.
-     */
-    private final List<Occurrence> attempts = new ArrayList<>();
+    /** The collection that may get further parts. */
+    private @Nullable Occurrence open;
+
+    /** Whether {@link #open} has one small part so far. */
+    private boolean isOpenSmall;
+
+    /** A small collection with the key of {@link #open}, directly before it. */
+    private @Nullable Occurrence neighbour;
 
     private @Nullable List<Loss> losses;
 
@@ -107,30 +113,48 @@ public final class RepeatedKeys implements AutoCloseable {
         rows.add(new Occurrence(item.key(), item.ordinal(), place, digest, endMillis(item)).row());
     }
 
+    /**
+     * An export begins a collection or long string again after an outage, maybe with other contents. No part says that
+     * it is the last one. So of two neighbours with one key, the first counts only if it is small, and each has one
+     * part.
+     */
     private void addPart(Item item, CollectionPart part, long place) {
+        Occurrence last = open;
+        if (part.part() > 0) {
+            neighbour = null;
+        } else if (last == null || !Arrays.equals(last.key, item.key())) {
+            endCollection();
+        } else if (part.items().isEmpty()) { // An export drops a collection that was deleted in its outage.
+            open = null;
+            neighbour = null;
+            return;
+        } else if (isOpenSmall) {
+            addRow(neighbour);
+            neighbour = last;
+        }
         if (part.part() == 0) {
-            boolean isAgain = !attempts.isEmpty() && Arrays.equals(attempts.getLast().key, item.key());
-            if (isAgain && part.items().isEmpty()) { // An export drops a collection that was deleted in its outage.
-                attempts.clear();
-                return;
-            } else if (!isAgain || attempts.size() == ATTEMPTS_MAX) {
-                endCollection();
-            }
             beginValue(part.type());
         }
         for (List<byte[]> strings : part.items()) {
             updateLength(strings.size());
             strings.forEach(this::update);
         }
-        long firstPlace = part.part() == 0 || attempts.isEmpty() ? place : attempts.removeLast().place;
-        long digest = digest();
-        attempts.removeIf(earlier -> earlier.digest == digest);
-        attempts.add(new Occurrence(item.key(), item.ordinal(), firstPlace, digest, endMillis(item)));
+        long firstPlace = part.part() == 0 || last == null ? place : last.place;
+        open = new Occurrence(item.key(), item.ordinal(), firstPlace, digest(), endMillis(item));
+        isOpenSmall = part.part() == 0 && item.valueBytes() <= SMALL_BYTES_MAX;
     }
 
     private void endCollection() {
-        attempts.forEach(attempt -> rows.add(attempt.row()));
-        attempts.clear();
+        addRow(neighbour);
+        addRow(open);
+        neighbour = null;
+        open = null;
+    }
+
+    private void addRow(@Nullable Occurrence occurrence) {
+        if (occurrence != null) {
+            rows.add(occurrence.row());
+        }
     }
 
     private void beginValue(String type) {
