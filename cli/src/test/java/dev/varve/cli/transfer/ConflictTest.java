@@ -6,7 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.transfer.redis.RedisAddress;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -95,6 +99,48 @@ class ConflictTest extends AdviceFixture {
         assertThat(shell.out().split("\"key\"", -1)).hasSize(1001);
         assertThat(shell.err()).contains("1,500 keys").hasSizeLessThan(1500);
         assertThat(stored().values()).hasSize(1502).allMatch(entry -> new String(entry.value(), UTF_8).equals("2"));
+    }
+
+    @Test
+    void aRepeatedImportComparesManyKeysARequestInAnyOrder() throws Exception {
+        List<String> lines = IntStream.range(0, 20_000)
+                .mapToObj(i -> switch (i % 3) {
+                    case 0 -> "{'key':'k%05d','value':'1'}".formatted(i);
+                    case 1 -> "{'key':'k%05d','value':'1','expires':'2999-01-01T00:00:00Z'}".formatted(i);
+                    default -> "{'key':'k%05d','type':'set','items':['a']}".formatted(i);
+                })
+                .map(line -> line.replace('\'', '"'))
+                .collect(Collectors.toCollection(ArrayList::new));
+        write("sorted.ndjson", String.join("\n", lines));
+        Collections.shuffle(lines, new Random(1));
+        write("shuffled.ndjson", String.join("\n", lines));
+        works("import ./sorted.ndjson");
+        for (String file : List.of("./sorted.ndjson", "./shuffled.ndjson")) {
+            eval(varve(), "for i = 0, 19999, 10 do redis.call('DEL', string.format('k%05d', i)) end");
+            AtomicInteger requests = new AtomicInteger();
+            try (Tripwire wire =
+                    beforeVarve(" HTTP/1.1\r", requests::incrementAndGet).repeating()) {
+                works("import " + file + " --url " + wire.url());
+            }
+            assertThat(said()).contains("18000 of them unchanged");
+            assertThat(requests).as(file).hasValueBetween(20, 2000);
+        }
+        send(varve(), "INCR k00003", "EXPIRE k00006 9000", "PERSIST k00007", "SADD k00008 b");
+        fails("import ./shuffled.ndjson");
+        assertThat(said()).contains("4 keys, and keeps them: 'k00003', 'k00006', 'k00007', 'k00008'.");
+    }
+
+    /** The first entries make the import read the key before it replaces its value. */
+    @Test
+    void aRepeatedKeyIsComparedWithItsPresentValue() throws Exception {
+        String others = IntStream.range(0, 3000)
+                .mapToObj(i -> "%s%d,1\n".formatted(i % 2 == 0 ? "a" : "z", i))
+                .collect(Collectors.joining());
+        write("table.csv", "key,value\nm,1\n" + others);
+        works("import ./table.csv");
+        write("table.csv", "key,value\n" + others + "m,1\n" + others + "m,2\n" + others + "m,1\n" + others);
+        works("import ./table.csv --leave-out repeats");
+        assertThat(call(varve(), "GET m")).isEqualTo("1");
     }
 
     @Test

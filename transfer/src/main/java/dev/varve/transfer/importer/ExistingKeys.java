@@ -28,6 +28,7 @@ import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -58,11 +59,13 @@ final class ExistingKeys {
     private final VarveClient client;
     private final Outage outage;
     private final OwnWrites own;
+    private final ReadAhead ahead;
 
     ExistingKeys(VarveClient client, Outage outage, OwnWrites own) {
         this.client = client;
         this.outage = outage;
         this.own = own;
+        this.ahead = new ReadAhead(client, CLOCK);
     }
 
     /** Summarizes the parts of one key, or its value. */
@@ -96,13 +99,31 @@ final class ExistingKeys {
         }
     }
 
+    /** Returns what the server has for some of these keys, from few requests. See {@link ReadAhead#take}. */
+    Map<byte[], KeySummary> readAhead(List<Item> items) {
+        return ahead.take(items);
+    }
+
+    /** Call it when the import has dealt with these items, before it begins another with one of their keys. */
+    void forget(List<Item> items) {
+        ahead.forget(items);
+    }
+
     /**
      * Compares a key of the source with that of the server.
      *
      * @param item has the key and its time to live
+     * @param known from {@link #readAhead}. The key is read again unless it was absent or equal
      */
-    Finding compare(Item item, Contents contents) {
+    Finding compare(Item item, Contents contents, @Nullable KeySummary known) {
+        if (known != null && known.type().isEmpty()) {
+            return Finding.ABSENT;
+        }
         KeySummary wanted = contents.end();
+        long now = CLOCK.millis();
+        if (known != null && known.end() > now && compare(item, wanted, known, now) == Finding.EQUAL) {
+            return Finding.EQUAL;
+        }
         return retried(() -> {
             long began = CLOCK.millis();
             Contents found = new Contents();
@@ -115,11 +136,15 @@ final class ExistingKeys {
             if (stored == null) {
                 return Finding.ABSENT;
             }
-            Finding finding = wanted != null && wanted.hasContentsOf(stored, CLOCK.millis() + TOLERANCE_MILLIS)
-                    ? compareDeadline(item, stored.deadline(), began)
-                    : Finding.OTHER;
+            Finding finding = compare(item, wanted, stored, began);
             return finding == Finding.OTHER && mayBeOwn[0] ? Finding.MAYBE_OWN : finding;
         });
+    }
+
+    private static Finding compare(Item item, @Nullable KeySummary wanted, KeySummary stored, long readAtMillis) {
+        return wanted != null && wanted.hasContentsOf(stored, CLOCK.millis() + TOLERANCE_MILLIS)
+                ? compareDeadline(item, stored.deadline(), readAtMillis)
+                : Finding.OTHER;
     }
 
     /** Compares a {@linkplain Item#isLong long} string, without holding it in memory. */

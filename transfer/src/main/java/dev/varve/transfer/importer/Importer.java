@@ -22,6 +22,7 @@ import dev.varve.transfer.Parts;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.ExistingKeys.Finding;
+import dev.varve.transfer.summary.KeySummary;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -476,10 +477,13 @@ public final class Importer {
         List<Ready> absent = new ArrayList<>();
         List<Ready> same = new ArrayList<>();
         List<Item> late = new ArrayList<>();
+        Map<byte[], KeySummary> known =
+                existing.readAhead(entries.stream().map(Ready::item).toList());
         for (Ready entry : entries) {
             Item item = entry.item();
             Listed contents = item.part() != null ? item.part() : new Entry(item.key(), entry.value());
-            Finding finding = existing.compare(item, new ExistingKeys.Contents().add(contents));
+            KeySummary stored = lostAtMillis < 0 ? known.get(item.key()) : null; // It may predate the lost write.
+            Finding finding = existing.compare(item, new ExistingKeys.Contents().add(contents), stored);
             if (finding == Finding.ABSENT) {
                 absent.add(entry);
             } else if (finding == Finding.EQUAL) {
@@ -530,7 +534,7 @@ public final class Importer {
         if (sequence.isAtLastPart() && withheld == null) {
             keepDeadline(item, part, sequence, sentAt);
         } else if (sequence.isAtLastPart() && withheld != null) {
-            if (existing.compare(item, withheld) != Finding.EQUAL) {
+            if (existing.compare(item, withheld, null) != Finding.EQUAL) {
                 progress.step(item.steps());
                 conflict(item);
                 return;
@@ -602,6 +606,7 @@ public final class Importer {
 
     private void remove(List<Item> items) {
         items.forEach(item -> sequences.remove(item.ordinal()));
+        existing.forget(items);
         flight.remove(items);
     }
 
