@@ -115,22 +115,13 @@ public record Command(
 
     /** Returns the total size of all keys and values in this command. */
     public long sizeBytes() {
-        long bytes = 0;
+        long bytes = changes.sizeBytes();
         for (int i = 0; i < conditions.size(); i++) {
             Condition condition = conditions.get(i);
             bytes += condition.key().length;
             if (condition instanceof Condition.ValueIs valueIs) {
                 bytes += valueIs.value().length;
             }
-        }
-        for (int i = 0; i < changes.mutations().size(); i++) {
-            Mutation mutation = changes.mutations().get(i);
-            bytes += switch (mutation) {
-                case Mutation.OfValue put -> (long) put.key().length + put.value().length;
-                case Mutation.Delete delete -> delete.key().length;
-                case Mutation.DeleteRange delete ->
-                    length(delete.range().start()) + length(delete.range().end());
-            };
         }
         for (int i = 0; i < operations.size(); i++) {
             Operation operation = operations.get(i);
@@ -141,10 +132,6 @@ public record Command(
             }
         }
         return bytes;
-    }
-
-    private static long length(byte @Nullable [] bound) {
-        return bound == null ? 0 : bound.length;
     }
 
     /** Returns the {@link ClusterLevel} that the cluster or the store must have. */

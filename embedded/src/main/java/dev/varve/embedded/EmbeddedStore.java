@@ -87,7 +87,7 @@ public final class EmbeddedStore extends Store {
 
     private final Semaphore copiedBytes = new Semaphore(COPIED_BYTES_MAX, /* fair= */ true);
     private final ReadThreads reads = new ReadThreads(READS_MAX);
-    private final CallbackThread callbacks = new CallbackThread();
+    private final CallbackThread callbacks = new CallbackThread(COPIED_BYTES_MAX);
     private final LocalSequencer sequencer;
     private volatile boolean closing;
 
@@ -155,7 +155,6 @@ public final class EmbeddedStore extends Store {
 
     /** Like {@link #update(Update, Durability)}, without waiting. The future fails with a {@link StoreException}. */
     public CompletableFuture<UpdateResult> updateAsync(Update update, Durability durability) {
-        callbacks.submitting();
         CompletableFuture<UpdateResult> future = newFuture();
         Command command;
         try {
@@ -164,7 +163,7 @@ public final class EmbeddedStore extends Store {
             future.completeExceptionally(e);
             return future;
         }
-        submit(command, durability, outcome -> callbacks.execute(() -> complete(future, command, outcome)));
+        submitAsync(command, durability, outcome -> complete(future, command, outcome));
         return future;
     }
 
@@ -180,17 +179,24 @@ public final class EmbeddedStore extends Store {
 
     @Override
     public void submit(WriteBatch batch, Durability durability, WriteCallback callback) {
+        submitAsync(CommandCopy.of(command(batch), options()), durability, outcome -> {
+            if (outcome instanceof Outcome.Committed done) {
+                callback.completed(done.revision(), null);
+            } else {
+                callback.completed(-1, ((Outcome.Failed) outcome).failure()); // A batch has no conditions.
+            }
+        });
+    }
+
+    /** Submits a command whose outcome goes to the program's code. */
+    private void submitAsync(Command command, Durability durability, Consumer<Outcome> callback) {
+        if (callbacks.isBehind()) {
+            callback.accept(new Outcome.Failed(callbacksBehind()));
+            return;
+        }
         callbacks.submitting();
-        submit(
-                CommandCopy.of(command(batch), options()),
-                durability,
-                outcome -> callbacks.execute(() -> {
-                    if (outcome instanceof Outcome.Committed done) {
-                        callback.completed(done.revision(), null);
-                    } else {
-                        callback.completed(-1, ((Outcome.Failed) outcome).failure()); // A batch has no conditions.
-                    }
-                }));
+        long bytes = command.sizeBytes();
+        submit(command, durability, outcome -> callbacks.execute(bytes, () -> callback.accept(outcome)));
     }
 
     private static Command command(WriteBatch batch) {

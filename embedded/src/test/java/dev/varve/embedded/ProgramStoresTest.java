@@ -8,9 +8,12 @@ import dev.varve.storage.Changes;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Health;
 import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -110,6 +113,38 @@ class ProgramStoresTest {
         assertThat(write.get()).isEqualTo(2);
         assertThat(inCallback(store, write::join)).isEqualTo(2);
         store.close();
+    }
+
+    @Tag("proof")
+    @ParameterizedTest
+    @EnumSource
+    void writesAreRefusedWhileTooManyCallbacksWaitForASlowOne(Kind kind) {
+        WriteBatch large = new WriteBatch().put(KEY, new byte[400_000]);
+        CompletableFuture<Void> released = new CompletableFuture<>();
+        try (Store store = kind.open(directory)) {
+            store.submit(new WriteBatch().put(KEY, KEY), Durability.ACCEPTED, (_, _) -> released.join());
+            List<CompletableFuture<Long>> taken = new ArrayList<>();
+            try {
+                CompletableFuture<Long> write = store.writeAsync(large, Durability.ACCEPTED);
+                for (; !write.isDone() && taken.size() < 400; write = store.writeAsync(large, Durability.ACCEPTED)) {
+                    taken.add(write);
+                    store.put(OTHER, OTHER, Durability.ACCEPTED); // So only the callbacks are behind.
+                }
+                assertThat(write).isCompletedExceptionally();
+                assertThat(write.exceptionNow())
+                        .hasMessageContaining("callbacks")
+                        .extracting(failure -> ((StoreException) failure).kind())
+                        .isEqualTo(StoreException.Kind.OVERLOADED);
+                if (store instanceof EmbeddedStore embedded) {
+                    assertThat(embedded.updateAsync(new Update().delete(KEY), Durability.ACCEPTED))
+                            .isCompletedExceptionally();
+                }
+            } finally {
+                released.complete(null);
+            }
+            taken.forEach(CompletableFuture::join);
+            assertThat(put(store, KEY).join()).isEqualTo(2L * taken.size() + 2);
+        }
     }
 
     @Tag("proof")

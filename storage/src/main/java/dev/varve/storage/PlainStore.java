@@ -24,7 +24,7 @@ final class PlainStore extends Store {
     PlainStore(Path directory, StoreOptions options, Environment environment) {
         super(directory, options, environment);
         try {
-            this.callbacks = new CallbackThread();
+            this.callbacks = new CallbackThread(options.maxPendingBytes());
         } catch (Error e) { // The system may refuse to start a thread.
             super.close();
             throw e;
@@ -33,12 +33,17 @@ final class PlainStore extends Store {
 
     @Override
     public void submit(WriteBatch batch, Durability durability, WriteCallback callback) {
+        if (callbacks.isBehind()) {
+            callback.completed(-1, callbacksBehind());
+            return;
+        }
         callbacks.submitting();
+        long bytes = batch.sizeBytes();
         super.submit(batch, durability, (revision, failure) -> {
             if (revision < 0) { // Refused within this call.
                 callback.completed(revision, failure);
             } else {
-                callbacks.execute(() -> callback.completed(revision, failure));
+                callbacks.execute(bytes, () -> callback.completed(revision, failure));
             }
         });
     }

@@ -263,6 +263,17 @@ public class Store implements AutoCloseable {
     }
 
     /**
+     * Returns the refusal of a submitted write while too many callbacks wait.
+     *
+     * @hidden
+     */
+    protected static StoreException callbacksBehind() {
+        return new StoreException(
+                StoreException.Kind.OVERLOADED,
+                "too many callbacks of earlier writes have not run yet; try again later, or make them quicker");
+    }
+
+    /**
      * Like {@link #write}, without waiting: the callback gets the result. Writes are logged in the order of the calls.
      * If the write is refused at once, the callback runs within this call. Otherwise a thread of the store runs it,
      * when the write is visible or has failed.

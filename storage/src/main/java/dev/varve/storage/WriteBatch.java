@@ -74,6 +74,29 @@ public final class WriteBatch {
         return mutations.size();
     }
 
+    /**
+     * The total length of the keys, values and bounds of the changes.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public long sizeBytes() {
+        long bytes = 0;
+        for (int i = 0; i < mutations.size(); i++) {
+            bytes += switch (mutations.get(i)) {
+                case Mutation.OfValue put -> (long) put.key().length + put.value().length;
+                case Mutation.Delete delete -> delete.key().length;
+                case Mutation.DeleteRange delete ->
+                    length(delete.range().start()) + length(delete.range().end());
+            };
+        }
+        return bytes;
+    }
+
+    private static long length(byte @Nullable [] bound) {
+        return bound == null ? 0 : bound.length;
+    }
+
     /** True if there are no changes. A store refuses an empty batch. */
     public boolean isEmpty() {
         return mutations.isEmpty() && (collections == null || collections.isEmpty());

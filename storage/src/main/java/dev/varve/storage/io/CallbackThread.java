@@ -6,7 +6,6 @@ import java.util.Arrays;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,22 +23,33 @@ import org.slf4j.LoggerFactory;
  *     row, as for a latch or {@link CompletableFuture#allOf}.
  * </ul>
  *
- * <p>Thread-safe.
+ * <p>A waiting callback may keep its write in memory, so the store refuses further ones while the thread
+ * {@linkplain #isBehind is behind}. Thread-safe.
  */
-public final class CallbackThread implements Executor, AutoCloseable {
+public final class CallbackThread implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(CallbackThread.class);
 
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
     private static final int WAITING_CHECKS = 5;
 
+    /** The backlog that is allowed beyond one group of writes, whose callbacks arrive together. */
+    private static final long BACKLOG_BYTES = 64 << 20;
+
+    /** The estimated memory of a waiting callback without its write. */
+    private static final int CALLBACK_BYTES = 64;
+
     private final OwnedThread watchdog;
+    private final long backlogBytesMax;
+
+    /** The size of the waiting callbacks. Written under the lock. */
+    private volatile long backlogBytes;
 
     /** The thread that runs the callbacks; null once it has ended after the close. Written under the lock. */
     private volatile @Nullable Thread runner;
 
     // Guarded by this.
-    private final Queue<Runnable> callbacks = new ArrayDeque<>();
+    private final Queue<Waiting> callbacks = new ArrayDeque<>();
     private boolean closed;
 
     /** Whether the running callback has submitted a write. */
@@ -48,13 +58,16 @@ public final class CallbackThread implements Executor, AutoCloseable {
     /** The number of checks in a row at which the running callback was waiting. */
     private int waitingChecks;
 
-    /** Starts the thread. */
-    public CallbackThread() {
-        this(CHECK_INTERVAL);
-    }
+    private record Waiting(Runnable callback, long bytes) {}
 
-    CallbackThread(Duration checkInterval) {
-        this.watchdog = new OwnedThread("varve-callback-watchdog", () -> watch(checkInterval));
+    /**
+     * Starts the thread.
+     *
+     * @param groupBytes the size of the writes that the store may commit together
+     */
+    public CallbackThread(long groupBytes) {
+        this.backlogBytesMax = groupBytes + BACKLOG_BYTES;
+        this.watchdog = new OwnedThread("varve-callback-watchdog", this::watch);
         startRunner();
         watchdog.start();
     }
@@ -104,12 +117,19 @@ public final class CallbackThread implements Executor, AutoCloseable {
         }
     }
 
-    /** Runs a callback after all earlier ones. After the close, runs it on the current thread. */
-    @Override
-    public void execute(Runnable callback) {
+    /** Returns whether so many callbacks wait that no write should be submitted. */
+    public boolean isBehind() {
+        return backlogBytes > backlogBytesMax;
+    }
+
+    /** Runs the callback of a write after all earlier ones. After the close, runs it on the current thread. */
+    public void execute(long writeBytes, Runnable callback) {
+        // One huge write must not cause a refusal by itself.
+        Waiting waiting = new Waiting(callback, CALLBACK_BYTES + Math.min(writeBytes, BACKLOG_BYTES / 2));
         synchronized (this) {
             if (runner != null) {
-                callbacks.add(callback);
+                callbacks.add(waiting);
+                backlogBytes = backlogBytes + waiting.bytes;
                 notifyAll();
                 return;
             }
@@ -139,12 +159,15 @@ public final class CallbackThread implements Executor, AutoCloseable {
             var _ = awaitChange();
         }
         var _ = Thread.interrupted(); // The flag was meant for an earlier callback.
-        if (callbacks.isEmpty()) {
+        Waiting next = callbacks.poll();
+        if (next == null) {
             runner = null;
             watchdog.stop();
             notifyAll();
+            return null;
         }
-        return callbacks.poll();
+        backlogBytes = backlogBytes - next.bytes;
+        return next.callback;
     }
 
     private static void call(Runnable callback) {
@@ -166,8 +189,8 @@ public final class CallbackThread implements Executor, AutoCloseable {
         }
     }
 
-    private void watch(Duration interval) {
-        while (watchdog.pause(interval.toNanos())) {
+    private void watch() {
+        while (watchdog.pause(CHECK_INTERVAL.toNanos())) {
             check();
         }
     }
