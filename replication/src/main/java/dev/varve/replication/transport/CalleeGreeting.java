@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class CalleeGreeting {
 
+    /** Callers look for these words, which released nodes send too. */
+    static final String OTHER_SECRET = "has a different cluster secret";
+
     private final TransportIdentity self;
     private final TransportSecurity security;
     private ByteString challenge = ByteString.EMPTY;
@@ -53,9 +56,8 @@ final class CalleeGreeting {
             shared = security.accepted().stream()
                     .filter(each -> each.isProven(proof, ClusterSecret.Side.CALLER, before, challenge, before))
                     .findFirst()
-                    .orElseThrow(() -> new GreetingException("node '" + before.from()
-                            + "' has a different cluster secret than node '" + before.to()
-                            + "' (--cluster-secret-file)"));
+                    .orElseThrow(() -> new GreetingException("node '" + before.from() + "' " + OTHER_SECRET
+                            + " than node '" + before.to() + "' (--cluster-secret-file)"));
             admit(before);
         }
         return null;

@@ -63,9 +63,18 @@ final class CallerGreeting {
                 answer = checked(Hello.decode(frame.body()));
                 yield null;
             }
-            case FAILURE -> throw new GreetingException(frame.text());
+            case FAILURE -> throw new GreetingException(explained(frame.text()));
             case REQUEST, RESPONSE, PROOF -> throw new GreetingException(NO_NODE);
         };
+    }
+
+    /** Adds a cause of a refused proof that only the caller can know. */
+    private String explained(String refusal) {
+        ClusterSecret secret = security.secret();
+        return secret != null && secret.hasMark() && refusal.contains(CalleeGreeting.OTHER_SECRET)
+                ? refusal + "; the caller's file has a byte order mark, which a node of 0.6.0 takes as a part of the"
+                        + " secret. Save it without the mark"
+                : refusal;
     }
 
     private byte[] proof(byte[] nonce) throws GreetingException {

@@ -32,6 +32,7 @@ final class ClusterSecret {
     private static final String ALGORITHM = "HmacSHA256";
 
     private final SecretKeySpec key;
+    private final boolean hasMark;
 
     /** The side of a connection that gives a proof. */
     enum Side {
@@ -61,6 +62,12 @@ final class ClusterSecret {
 
     ClusterSecret(String secret) {
         this.key = new SecretKeySpec(secret.getBytes(StandardCharsets.UTF_8), ALGORITHM);
+        this.hasMark = secret.contains(MARK);
+    }
+
+    /** Returns whether the secret has a byte order mark. */
+    boolean hasMark() {
+        return hasMark;
     }
 
     /**

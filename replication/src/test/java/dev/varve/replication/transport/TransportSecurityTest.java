@@ -140,6 +140,15 @@ class TransportSecurityTest {
                 .isEqualTo(new ClusterSecret(marked).proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello));
     }
 
+    /** The callee may be of version 0.6.0, and have the same secret without the mark. */
+    @Test
+    void aRefusedCallerNamesTheByteOrderMarkOfItsFile() throws Exception {
+        assertThat(call(secret("\uFEFF" + SECRET), secret(ANOTHER)))
+                .contains("has a different cluster secret")
+                .contains("byte order mark");
+        assertThat(call(secret(SECRET), secret(ANOTHER))).doesNotContain("byte order mark");
+    }
+
     @Test
     void aFileHasAtMostTwoSecretsAndBothAreLongEnough() {
         assertThatThrownBy(() -> secret(SECRET + "\nalso-accept:")).hasMessageContaining("has 0 characters");
