@@ -392,7 +392,6 @@ public final class VarveServer implements AutoCloseable {
         }
     }
 
-    /** A server keeps some of its log for watches. */
     private static ExecutorService readThreads(int count) {
         ThreadPoolExecutor threads = new ThreadPoolExecutor(
                 count, count, 30, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), newThreads("varve-read"));

@@ -39,7 +39,7 @@ final class SegmentScan {
         this.durable = markedEnd();
     }
 
-    /** What the mark says that closing a store leaves in the last bytes of the log; 0 if there is none. */
+    /** Returns the offset in the durable mark, which an idle or closed store writes; 0 if there is none. */
     private int markedEnd() throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(RecordHeader.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         int at = (int) size - RecordHeader.BYTES;
