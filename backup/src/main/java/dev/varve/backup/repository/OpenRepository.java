@@ -7,6 +7,7 @@ import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Description;
+import dev.varve.backup.format.IdleMark;
 import dev.varve.backup.format.Marker;
 import dev.varve.backup.format.ObjectInput;
 import dev.varve.backup.format.ObjectOutput;
@@ -133,7 +134,7 @@ public final class OpenRepository {
             return;
         }
         throw new BackupException(repository.location()
-                + (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER, ShardFolder.FOLDER)
+                + (Set.of(BackupFile.FOLDER, BackupName.FOLDER, PieceName.FOLDER, ShardFolder.FOLDER, IdleMark.OBJECT)
                                 .containsAll(names)
                         ? " has remains of a repository, but no " + Marker.OBJECT + ". Empty it completely, or name"
                         : " is not a repository, and is not empty. Name")

@@ -369,6 +369,17 @@ class RestoreTest {
     }
 
     @Test
+    void anIdleMarkInAnEmptiedPlaceCountsAsRemains() throws IOException {
+        source.put("a", "");
+        source.backUp();
+        source.objects.put(IdleMark.OBJECT, out -> out.write(1));
+        source.objects.delete(Marker.OBJECT);
+
+        assertThatThrownBy(() -> OpenRepository.requireEmpty(source.objects))
+                .hasMessageContainingAll("remains of a repository", "Empty it completely");
+    }
+
+    @Test
     void theIdOfARepositoryIsNeverUsedAsAPath() throws IOException {
         writeSixKeys();
         source.repository().write(Marker.OBJECT, new Marker("/../../elsewhere", "")::writeTo);

@@ -243,7 +243,8 @@ final class RepositorySimulation implements AutoCloseable {
 
     private boolean hasRemains() {
         return !bucket.objects.containsKey(Marker.OBJECT)
-                && bucket.objects.keySet().stream().anyMatch(name -> name.matches("(files|backups|log)/.*|verified"));
+                && bucket.objects.keySet().stream()
+                        .anyMatch(name -> name.matches("(files|backups|log)/.*|verified|idle"));
     }
 
     /** An empty bucket knows no replaced stores, so they are stopped. */
