@@ -179,7 +179,7 @@ class MoveEndTest extends FollowFixture {
         RedisAddress replica = startReplicaOf(master);
         run(ExitCode.FAILED, "import", as("", master));
         run(ExitCode.OK, "export", "-");
-        assertThat(shell.out()).isEmpty();
+        assertThat(shell.out()).isEqualTo("[]\n");
         shell.run("doctor", "-o", "json", "--url", url(server));
         assertThat(shell.out()).contains("findings").doesNotContain("unfinished-move");
 
