@@ -51,9 +51,6 @@
     <!-- Relative to each module. The launcher's build (-Dquick) has its own, so that classes which were compiled
          without the checks never pass for checked ones. -->
     <varve.build.directory>target</varve.build.directory>
-    <!-- A jar is never updated in place: the descriptor is added to a jar that has none. The suites of CI turn this
-         off, since they only need to find the jars. -->
-    <maven.jar.forceCreation>true</maven.jar.forceCreation>
     <!-- Some libraries still use Unsafe, which is not worth a warning in tests. -->
     <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${varve.test.compiler}</varve.test.jvm>
     <!-- Most tests end before optimized code pays off: without it they take two thirds of the processor time. Modules
@@ -69,8 +66,7 @@
     <archunit.version>1.5.1</archunit.version>
     <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
-    <!-- 2.61.7 retries a request whose token has expired, which S3RepositoryTest forbids. -->
-    <aws-sdk.version>2.59.7</aws-sdk.version>
+    <aws-sdk.version>2.61.10</aws-sdk.version>
     <commons-codec.version>1.23.0</commons-codec.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <commons-io.version>2.22.0</commons-io.version>
@@ -79,12 +75,12 @@
     <disruptor.version>3.4.4</disruptor.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
     <errorprone.version>2.54.0</errorprone.version>
-    <hash4j.version>0.31.0</hash4j.version>
+    <hash4j.version>0.32.0</hash4j.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <jackson.version>3.3.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jctools.version>4.0.7</jctools.version>
-    <jline.version>4.7.0</jline.version>
+    <jline.version>4.7.1</jline.version>
     <jraft.version>1.4.1</jraft.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
@@ -548,11 +544,6 @@
                 <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
               </manifest>
             </archive>
-            <!-- Added by the jar tool of the selected JDK below: the plugin would call the one of Maven's own JDK,
-                 and an older one rejects the class version. -->
-            <excludes>
-              <exclude>module-info.class</exclude>
-            </excludes>
           </configuration>
         </plugin>
         <plugin>
@@ -560,8 +551,8 @@
           <artifactId>maven-compiler-plugin</artifactId>
           <version>3.16.0</version>
           <configuration>
-            <!-- A forked javac of the selected JDK: Maven itself may run under an older one. -->
             <fork>true</fork>
+            <executable>${java.home}/bin/javac</executable>
             <parameters>true</parameters>
             <createMissingPackageInfoClass>false</createMissingPackageInfoClass>
             <compilerArgs>
@@ -583,7 +574,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <useModulePath>false</useModulePath>
             <enableAssertions>true</enableAssertions>
@@ -604,7 +595,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-failsafe-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <useModulePath>false</useModulePath>
             <enableAssertions>true</enableAssertions>
@@ -615,7 +606,7 @@
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>3.11.0</version>
+          <version>3.12.0</version>
           <configuration>
             <java>
               <palantirJavaFormat>
@@ -629,47 +620,10 @@
 
     <plugins>
       <plugin>
-        <!-- Not marked as thread-safe, but the root module finds the JDK before any other module starts. So
-             .mvn/jvm.config turns off the warning that Maven would print for each module. -->
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.3.0</version>
-        <executions>
-          <execution>
-            <goals>
-              <goal>select-jdk-toolchain</goal>
-            </goals>
-            <configuration>
-              <version>[${varve.jdk},)</version>
-              <!-- Maven's own JDK comes first, so that JAVA_HOME chooses among several. -->
-              <comparator>current,lts,env,version,vendor</comparator>
-              <!-- Also where Maven's own JDK would do: otherwise plugins take tools such as jar from the PATH. -->
-              <useJdk>Never</useJdk>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
+        <version>3.8.0</version>
         <executions>
-          <execution>
-            <id>say-when-the-format-is-not-checked</id>
-            <inherited>false</inherited>
-            <goals>
-              <goal>enforce</goal>
-            </goals>
-            <configuration>
-              <rules>
-                <requireJavaVersion>
-                  <version>[${varve.jdk},)</version>
-                  <level>WARN</level>
-                  <message>The format of the sources is not checked in this run: for that Maven itself must run under JDK ${varve.jdk}. Set JAVA_HOME to it.</message>
-                </requireJavaVersion>
-              </rules>
-            </configuration>
-          </execution>
           <execution>
             <id>enforce-rules</id>
             <goals>
@@ -678,8 +632,12 @@
             <configuration>
               <rules>
                 <requireMavenVersion>
-                  <version>[3.8,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
+                <requireJavaVersion>
+                  <version>[${varve.jdk},)</version>
+                  <message>Maven must run under a JDK ${varve.jdk} or later. Choose one with: export JAVA_HOME=$(./varve --find-jdk)</message>
+                </requireJavaVersion>
                 <banDuplicatePomDependencyVersions/>
                 <bannedDependencies>
                   <excludes>
@@ -701,47 +659,6 @@
   </build>
 
   <profiles>
-    <profile>
-      <id>module-descriptor</id>
-      <activation>
-        <file>
-          <exists>${basedir}/src/main/java/module-info.java</exists>
-        </file>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>exec-maven-plugin</artifactId>
-            <version>3.6.3</version>
-            <executions>
-              <execution>
-                <id>add-module-descriptor</id>
-                <phase>package</phase>
-                <goals>
-                  <goal>exec</goal>
-                </goals>
-                <configuration>
-                  <executable>jar</executable>
-                  <arguments>
-                    <argument>--update</argument>
-                    <argument>--file</argument>
-                    <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
-                    <argument>--date</argument>
-                    <argument>${project.build.outputTimestamp}</argument>
-                    <argument>--module-version</argument>
-                    <argument>${project.version}</argument>
-                    <argument>-C</argument>
-                    <argument>${project.build.outputDirectory}</argument>
-                    <argument>module-info.class</argument>
-                  </arguments>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
     <profile>
       <!-- The normal build: every warning of the compiler is an error. -->
       <id>checked</id>
@@ -770,8 +687,7 @@
       </build>
     </profile>
     <profile>
-      <!-- The formatter parses with the javac of Maven's own JDK, and an older one does not know today's syntax. It
-           also uses internals of javac, which later versions have changed. -->
+      <!-- The formatter uses internals of javac, which later versions have changed. -->
       <id>format</id>
       <activation>
         <jdk>[25,26)</jdk>
@@ -801,7 +717,7 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.4.0</version>
+            <version>3.5.0</version>
             <executions>
               <execution>
                 <id>attach-sources</id>
@@ -878,12 +794,10 @@
       <!-- Adds `bench` or `packaging` to a finished build, whose modules are taken as they are. -->
       <id>built</id>
       <properties>
-        <maven.jar.forceCreation>false</maven.jar.forceCreation>
         <enforcer.skip>${varve.ordinary}</enforcer.skip>
         <maven.resources.skip>${varve.ordinary}</maven.resources.skip>
         <maven.main.skip>${varve.ordinary}</maven.main.skip>
         <maven.test.skip>${varve.ordinary}</maven.test.skip>
-        <exec.skip>${varve.ordinary}</exec.skip>
         <spotless.check.skip>${varve.ordinary}</spotless.check.skip>
       </properties>
     </profile>

@@ -1,7 +1,7 @@
 // The rules that ESLint recommends. The console and the site run in a browser, and all other scripts under Node.js. The
 // tests of the console also have functions that they send to the browser.
 const js = require('@eslint/js');
-const stylistic = require('@stylistic/eslint-plugin-js');
+const stylistic = require('@stylistic/eslint-plugin');
 const globals = require('globals');
 
 const CONSOLE = 'console/src/**/*.js';

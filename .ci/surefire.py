@@ -23,7 +23,7 @@ def command(batch: list[Suite]) -> list[str]:
 
     Maven goes on after a failed test, so that each suite gets its own verdict from the reports."""
     tests = {name: module for suite in batch for name, module in suite.tests.items()}
-    return ["mvn", "org.apache.maven.plugins:maven-jar-plugin:jar", "-Dmaven.jar.forceCreation=false",
+    return ["mvn", "org.apache.maven.plugins:maven-jar-plugin:jar",
             "org.apache.maven.plugins:maven-surefire-plugin:test", "-Dsurefire.failIfNoSpecifiedTests=false",
             "-Dmaven.test.failure.ignore=true", "-T1", "-Pproofs", "-pl", ",".join(sorted(set(tests.values()))), "-am",
             "-Dgroups=proof" if batch[0].proofs else "-DexcludedGroups=proof",

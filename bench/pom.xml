@@ -14,12 +14,11 @@
 
   <properties>
     <varve.ordinary>false</varve.ordinary>
-    <maven.jar.forceCreation>true</maven.jar.forceCreation>
-    <h2-mvstore.version>2.4.240</h2-mvstore.version>
+    <h2-mvstore.version>2.6.260</h2-mvstore.version>
     <!-- As the processes of the engines are started: LMDB's buffers are reached by reflection. -->
     <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</varve.test.jvm>
-    <lmdbjava.version>0.9.3</lmdbjava.version>
-    <rocksdbjni.version>11.8.1</rocksdbjni.version>
+    <lmdbjava.version>0.10.0</lmdbjava.version>
+    <rocksdbjni.version>11.14.0</rocksdbjni.version>
   </properties>
 
   <dependencies>

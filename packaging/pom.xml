@@ -90,7 +90,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <version>3.6.3</version>
+        <version>3.8.1</version>
         <executions>
           <execution>
             <id>assemble</id>
@@ -99,7 +99,9 @@
               <goal>exec</goal>
             </goals>
             <configuration>
-              <!-- It gets the selected JDK as TOOLCHAIN_JAVA_HOME. -->
+              <environmentVariables>
+                <JAVA_HOME>${java.home}</JAVA_HOME>
+              </environmentVariables>
               <executable>${project.basedir}/assemble</executable>
               <arguments>
                 <argument>${project.build.directory}</argument>

@@ -16,7 +16,7 @@
     <dependency>
       <groupId>com.uber.nullaway</groupId>
       <artifactId>nullaway</artifactId>
-      <version>0.14.3</version>
+      <version>0.14.4</version>
     </dependency>
   </dependencies>
 </project>

@@ -30,6 +30,13 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25, cache: maven}
+      - &maven
+        name: Install Maven 3.10
+        run: |
+          cd "$RUNNER_TEMP"
+          mvn --batch-mode --quiet dependency:unpack -Dartifact=org.apache.maven:apache-maven:3.10.3:zip:bin -DoutputDirectory=.
+          chmod +x apache-maven-3.10.3/bin/mvn
+          echo "$RUNNER_TEMP/apache-maven-3.10.3/bin" >>"$GITHUB_PATH"
       - name: Start a server
         run: |
           unset JAVA_HOME # Most users have none.
@@ -58,5 +65,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25, cache: maven}
+      - *maven
       - name: Test
         run: CI=false mvn verify --batch-mode --no-transfer-progress -pl embedded,client -am

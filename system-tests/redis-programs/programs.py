@@ -13,8 +13,8 @@ PACKAGES = [
     "ruby-activesupport", "ruby-actioncable", "php-cli", "php-redis", "php-predis", "php-laravel-framework",
     "php-symfony-cache", "php-symfony-messenger", "php-symfony-redis-messenger", "haproxy", "faketime"]
 
-NPM = ["bullmq@6.9.0", "bull@4.16.5", "ioredis@6.2.0", "socket.io@4.8.4", "socket.io-client@4.8.4",
-       "@socket.io/redis-adapter@8.3.0", "redlock@4.2.0", "rate-limiter-flexible@11.7.1", "redis@6.4.0"]
+NPM = ["bullmq@6.9.14", "bull@4.16.5", "ioredis@6.2.0", "socket.io@4.8.4", "socket.io-client@4.8.4",
+       "@socket.io/redis-adapter@8.3.0", "redlock@4.2.0", "rate-limiter-flexible@11.10.0", "redis@6.4.0"]
 
 
 class Loses(enum.Enum):

@@ -428,7 +428,7 @@ class LauncherTest {
         Path maven = Files.createDirectories(directory.resolve("maven/bin")).resolve("mvn");
         Files.writeString(maven, """
             #!/bin/sh
-            echo Apache Maven 3.9.9
+            echo Apache Maven 3.10.3
             mkdir -p cli/target/quick/dist/lib && touch cli/target/quick/varve-cli-1.jar
             """);
         assertThat(maven.toFile().setExecutable(true)).isTrue();
@@ -491,7 +491,7 @@ class LauncherTest {
     void whatABuildWasMadeFromMakesItStaleAndNothingElse() throws Exception {
         Path maven = Files.createDirectories(directory.resolve("maven/bin")).resolve("mvn");
         Files.writeString(
-                maven, "#!/bin/sh\ncase \"$*\" in *--version*) echo Apache Maven 3.9.9 ;; *) exit 1 ;; esac\n");
+                maven, "#!/bin/sh\ncase \"$*\" in *--version*) echo Apache Maven 3.10.3 ;; *) exit 1 ;; esac\n");
         assertThat(maven.toFile().setExecutable(true)).isTrue();
         Path sources = Files.createDirectories(root.resolve("storage/src/main/java"));
         Path source = Files.writeString(sources.resolve("Store.java"), "");

@@ -178,18 +178,18 @@ class LauncherToolsTest {
         stubs(system.resolve("no JDK"));
 
         assertThat(refusal())
-                .contains("needs a JDK 25 or later, and found none.", "needs Maven 3.8 or later", remedy + "\n");
+                .contains("needs a JDK 25 or later, and found none.", "needs Maven 3.10 or later", remedy + "\n");
     }
 
     @Test
     void aToolThatIsThereIsNotInstalledAgain() throws Exception {
         program("usr/bin/dnf", "exit 1");
-        program("usr/bin/mvn", "echo Apache Maven 3.6.3");
-        assertThat(refusal()).contains("found none", "found Maven 3.6.3 in", "java-25-openjdk-devel maven\n");
+        program("usr/bin/mvn", "echo Apache Maven 3.9.9");
+        assertThat(refusal()).contains("found none", "found Maven 3.9.9 in", "java-25-openjdk-devel maven\n");
 
         jdk("usr/lib/jvm/a", "25");
         assertThat(refusal())
-                .contains("found Maven 3.6.3 in", "dnf install maven\n")
+                .contains("found Maven 3.9.9 in", "dnf install maven\n")
                 .doesNotContain("JDK");
 
         program("usr/bin/mvn", "exit 1");

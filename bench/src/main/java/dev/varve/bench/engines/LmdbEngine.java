@@ -39,12 +39,18 @@ final class LmdbEngine implements Engine {
         if (!setup.durable()) {
             flags.add(EnvFlags.MDB_NOSYNC);
         }
-        environment = Env.create(ByteBufferProxy.PROXY_OPTIMAL)
-                .setMapSize(setup.dataBytesMax())
-                .setMaxDbs(1)
-                .setMaxReaders(READERS_MAX)
-                .open(setup.directory().toFile(), flags.toArray(EnvFlags[]::new));
-        values = environment.openDbi(NAME, DbiFlags.MDB_CREATE);
+        environment = Env.builder(ByteBufferProxy.PROXY_OPTIMAL)
+                .mapSize(setup.dataBytesMax())
+                .maxDbs(1)
+                .maxReaders(READERS_MAX)
+                .flags(flags.toArray(EnvFlags[]::new))
+                .open(setup.directory());
+        values = environment
+                .dbiBuilder()
+                .name(NAME)
+                .defaultComparator()
+                .flags(DbiFlags.MDB_CREATE)
+                .open();
     }
 
     @Override

@@ -64,7 +64,7 @@ import picocli.CommandLine.Option;
         })
 public final class RedisBench implements Callable<Integer> {
 
-    private static final String BULLMQ = "bullmq@6.9.0";
+    private static final String BULLMQ = "bullmq@6.9.14";
 
     /** The parts in the order in which they run. Their names are those of the command line. */
     enum Part {

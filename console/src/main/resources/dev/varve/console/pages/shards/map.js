@@ -19,7 +19,7 @@ const TILES = {
   leaves: ['−', ''], 'is away': ['×', 'bad'], 'is lost': ['!', 'bad'],
 };
 
-/** @param {Shard} shard @param {Replica} replica @returns {keyof TILES} */
+/** @param {Shard} shard @param {Replica} replica @returns {keyof typeof TILES} */
 function meaning({ leader, starting }, replica) {
   const { state } = replica;
   if (starting && state === 'missing') return 'catches up';
