@@ -320,7 +320,10 @@ public final class VarveClient implements AutoCloseable {
         return entries(range, null);
     }
 
-    /** Like {@link #entries}, but on the data that the server itself has, as for {@link #staleRange}. */
+    /**
+     * Like {@link #entries}, but on the data that the server itself has. This also works while no majority of a cluster
+     * can be reached, but the newest writes may be missing.
+     */
     public RangeReader staleEntries(RangeQuery range) {
         return entries(range, "stale");
     }
@@ -340,12 +343,12 @@ public final class VarveClient implements AutoCloseable {
         return entriesWith(QueryParameters.ITEMS, range, null);
     }
 
-    /** Like {@link #entriesWithTypes}, but on the data that the server itself has, as for {@link #staleRange}. */
+    /** Like {@link #entriesWithTypes}, but on the data that the server itself has, as for {@link #staleEntries}. */
     public RangeReader staleEntriesWithTypes(RangeQuery range) {
         return entriesWith(QueryParameters.TYPES, range, "stale");
     }
 
-    /** Like {@link #entriesWithItems}, but on the data that the server itself has, as for {@link #staleRange}. */
+    /** Like {@link #entriesWithItems}, but on the data that the server itself has, as for {@link #staleEntries}. */
     public RangeReader staleEntriesWithItems(RangeQuery range) {
         return entriesWith(QueryParameters.ITEMS, range, "stale");
     }
@@ -443,14 +446,6 @@ public final class VarveClient implements AutoCloseable {
         String revision = answer.header(Headers.REVISION);
         boolean countsFromStart = KeysJson.TTL_FROM_START.equals(answer.header("Content-Type"));
         return new RangeReader(answer.body(), revision == null ? "" : revision, keysOnly, countsFromStart);
-    }
-
-    /**
-     * Opens a range on the data that the server itself has. This also works while no majority of a cluster can be
-     * reached, but the newest writes may be missing.
-     */
-    public RangeReader staleRange(RangeQuery range) {
-        return range(range.target().with(QueryParameters.CONSISTENCY, "stale"), false);
     }
 
     // ---- Changes ----

@@ -203,68 +203,6 @@ public record ServerOptions(
         }
     }
 
-    /** The constructor of version 0.5.0, with the default election timeout. Prefer the {@link #builder}. */
-    public ServerOptions(
-            Path data,
-            String httpHost,
-            int httpPort,
-            @Nullable String advertisedHttp,
-            List<String> allowedHosts,
-            ClusterSettings.@Nullable Address resp,
-            RespOptions respOptions,
-            InsightOptions insight,
-            @Nullable String nodeId,
-            @Nullable ClusterSettings cluster,
-            StoreOptions store,
-            int maxValueBytes,
-            int maxStringBytes,
-            Timeouts timeouts,
-            long requestMemoryBytes,
-            int maxConnections,
-            int eventLoops,
-            int readThreads,
-            int maxQueuedReads,
-            @Nullable Supplier<Tls> tls,
-            boolean insecure,
-            @Nullable FirstAdministrator firstAdministrator,
-            boolean closedWithoutUsers,
-            boolean warmUp,
-            int maxLevel,
-            int minLevel,
-            String zone,
-            boolean readsByLease) {
-        this(
-                data,
-                httpHost,
-                httpPort,
-                advertisedHttp,
-                allowedHosts,
-                resp,
-                respOptions,
-                insight,
-                nodeId,
-                cluster,
-                store,
-                maxValueBytes,
-                maxStringBytes,
-                timeouts,
-                requestMemoryBytes,
-                maxConnections,
-                eventLoops,
-                readThreads,
-                maxQueuedReads,
-                tls,
-                insecure,
-                firstAdministrator,
-                closedWithoutUsers,
-                warmUp,
-                maxLevel,
-                minLevel,
-                zone,
-                readsByLease,
-                ELECTION_TIMEOUT_MIN);
-    }
-
     static void checkAdvertised(String option, @Nullable String address) {
         if (address != null && !address.matches("[!-~]{1,255}:[0-9]{1,5}")) {
             throw new IllegalArgumentException(

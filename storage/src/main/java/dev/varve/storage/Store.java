@@ -289,39 +289,6 @@ public class Store implements AutoCloseable {
         write.submit();
     }
 
-    /**
-     * The first half of {@link #submit}.
-     *
-     * @deprecated for the server only, which uses {@link StoreWriter#prepare(WriteBatch, Durability, WriteCallback)}
-     * @hidden
-     */
-    @Deprecated
-    public PreparedWrite prepare(WriteBatch batch, Durability durability, WriteCallback callback) {
-        return writer.prepare(batch, durability, callback);
-    }
-
-    /**
-     * Refuses a batch that cannot be written now.
-     *
-     * @deprecated for the server only, which uses {@link StoreWriter#admit}
-     * @hidden
-     */
-    @Deprecated
-    public void admit(WriteBatch batch) {
-        writer.admit(batch);
-    }
-
-    /**
-     * Counts writes that the member of a group has applied.
-     *
-     * @deprecated for the server only, which uses {@link StoreWriter#countApplied}
-     * @hidden
-     */
-    @Deprecated
-    public void countApplied(int writes, long mutations, long bytes) {
-        writer.countApplied(writes, mutations, bytes);
-    }
-
     /** True if the disk is so full that puts are refused. */
     public boolean needsSpace() {
         return state.lacksSpace();

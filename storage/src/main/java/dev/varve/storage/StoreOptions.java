@@ -95,42 +95,6 @@ public record StoreOptions(
         bounds("logRetentionBytes", logRetentionBytes, 0, Long.MAX_VALUE);
     }
 
-    /**
-     * Options that keep no log for {@link Store#changes}.
-     *
-     * @deprecated use {@link #defaults} and the methods that change one option
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // Callers should use the defaults instead.
-    public StoreOptions(
-            int maxKeyBytes,
-            int maxValueBytes,
-            int maxBatchBytes,
-            int segmentBytes,
-            int memtableBytes,
-            long checkpointBytes,
-            int checkpointRecords,
-            int inlineValueBytes,
-            Compression compression,
-            int maxPendingBytes,
-            long cacheBytes,
-            Duration snapshotAge) {
-        this(
-                maxKeyBytes,
-                maxValueBytes,
-                maxBatchBytes,
-                segmentBytes,
-                memtableBytes,
-                checkpointBytes,
-                checkpointRecords,
-                inlineValueBytes,
-                compression,
-                maxPendingBytes,
-                cacheBytes,
-                snapshotAge,
-                0);
-    }
-
     /** The defaults, as the parameters state them. */
     public static StoreOptions defaults() {
         return DEFAULTS;

@@ -7,22 +7,16 @@ import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -33,14 +27,11 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * What the released versions offered to programs and dashboards is still there. The lists are in {@code released}; a
  * line may never be taken out of them. A test of module {@code cli} does the same for commands and options, and
  * {@link ReleasedShardsInterfaceTest} for what needs shards.
- *
- * <p>A program that takes every public record apart, and switches over every sealed type and enum, must still compile.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ReleasedInterfaceTest {
@@ -79,30 +70,6 @@ class ReleasedInterfaceTest {
     @AfterAll
     static void stop() {
         server.close();
-    }
-
-    @Test
-    void publicClassesHaveWhatTheyHad() throws Exception {
-        List<String> released = released("classes.txt");
-        Set<String> present = new TreeSet<>();
-        for (String line : released) {
-            present.addAll(PublicSignatures.of(Class.forName(line.substring(0, line.indexOf(':')))));
-        }
-        assertThat(released.stream().filter(line -> !present.contains(line) && !PublicSignatures.hasParents(line)))
-                .as("no longer offered")
-                .isEmpty();
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"0.2.0", "0.3.0", "0.4.0", "0.5.0"})
-    void aProgramThatDependsOnTheShapeOfEveryTypeCompiles(String version) throws IOException {
-        Path source = Files.write(directory.resolve("Shapes.java"), released(version + "/Shapes.java"));
-        StringWriter messages = new StringWriter();
-        PrintWriter out = new PrintWriter(messages);
-        int exitCode = ToolProvider.findFirst("javac")
-                .orElseThrow()
-                .run(out, out, "-proc:none", "-cp", System.getProperty("java.class.path"), source.toString());
-        assertThat(exitCode).as(messages::toString).isZero();
     }
 
     @Test

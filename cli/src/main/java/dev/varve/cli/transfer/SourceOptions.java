@@ -7,8 +7,8 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Prefixes;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Usage;
-import dev.varve.client.PercentEncoding;
 import dev.varve.protocol.Finding;
+import dev.varve.protocol.RequestTarget;
 import dev.varve.transfer.check.ServerCheck;
 import dev.varve.transfer.csv.CsvSource;
 import dev.varve.transfer.dump.AofFiles;
@@ -407,7 +407,7 @@ final class SourceOptions {
 
     /** The state of the source, and under which keys it is stored. */
     String fingerprint(Source items) {
-        return items.fingerprint() + (prefix.isEmpty() ? "" : ", prefix " + PercentEncoding.encode(prefixBytes()));
+        return items.fingerprint() + (prefix.isEmpty() ? "" : ", prefix " + RequestTarget.encode(prefixBytes()));
     }
 
     /** Names the source and its prefix, whatever its state. */

@@ -304,7 +304,7 @@ public final class VarveLogStorage implements LogStorage {
     }
 
     @Override
-    @Deprecated
+    @SuppressWarnings("deprecation") // The interface of JRaft still demands this method.
     public long getTerm(long index) {
         LogEntry entry = getEntry(index);
         return entry == null ? 0 : entry.getId().getTerm();

@@ -1,7 +1,7 @@
 package dev.varve.transfer.files;
 
 import dev.varve.client.EntryJson;
-import dev.varve.client.PercentEncoding;
+import dev.varve.protocol.RequestTarget;
 import java.io.ByteArrayOutputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -31,7 +31,7 @@ public final class PathKeys {
     public static Path file(Path directory, byte[] key) {
         String base = directory.toUri().getRawPath();
         // Slashes are parts' ends in a path, so they stay; no key that passed holds one anywhere else.
-        String path = PercentEncoding.encode(key).replace("%2F", "/");
+        String path = RequestTarget.encode(key).replace("%2F", "/");
         return Path.of(URI.create("file://" + base + (base.endsWith("/") ? "" : "/") + path));
     }
 

@@ -3,8 +3,8 @@ package dev.varve.transfer.follow;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.Keys;
-import dev.varve.client.PercentEncoding;
 import dev.varve.client.RangeQuery;
+import dev.varve.protocol.RequestTarget;
 import dev.varve.redis.Database;
 import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
@@ -125,7 +125,7 @@ public record Scope(KeyMapping mapping, int onlyDatabase) implements RdbSource.P
     }
 
     static String identity(KeyMapping mapping) {
-        return (mapping.allDatabases() ? "all/" : "one/") + PercentEncoding.encode(mapping.prefix()) + "/";
+        return (mapping.allDatabases() ? "all/" : "one/") + RequestTarget.encode(mapping.prefix()) + "/";
     }
 
     /** Returns a scope with the same keys of the target; null if this is no {@link #identity}. */
