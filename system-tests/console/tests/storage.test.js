@@ -96,7 +96,7 @@ test('Storage tells the log that is kept on purpose from dead bytes', async ({ o
     node: 'node1', times: [2 ** 32], series: Object.entries(sizes).map(([name, n]) => ({ name, values: [n] })),
   }] } }));
   await shows(/^2\.0 KiB,60\.0 KiB,40\.0 KiB$/);
-  sizes = { fileBytes: sizes.fileBytes, liveBytes: sizes.liveBytes }; // A node of 0.3.0.
+  sizes = { fileBytes: sizes.fileBytes, liveBytes: sizes.liveBytes };
   await shows(/^2\.0 KiB,–,30\.0 KiB$/);
 });
 

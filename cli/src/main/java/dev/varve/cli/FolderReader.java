@@ -3,9 +3,7 @@ package dev.varve.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.EntryJson;
-import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
@@ -37,12 +35,6 @@ public final class FolderReader implements AutoCloseable {
                 .with(QueryParameters.PREFIX, prefix.length == 0 ? null : prefix)
                 .with(QueryParameters.DELIMITER, separator)
                 .with(QueryParameters.SIZES, "true");
-    }
-
-    /** Returns whether the server refused because its version has no folders. */
-    public static boolean isUnsupported(RefusedException refusal) {
-        return refusal.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())
-                || refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
     }
 
     /** Sends the request. */

@@ -3,7 +3,7 @@ package dev.varve.cli;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.Problem;
 
-/** Checks the prefixes of a command line before any request, since servers of 0.4.0 do not. */
+/** Checks the prefixes of a command line before any request. */
 public final class Prefixes {
 
     private Prefixes() {}

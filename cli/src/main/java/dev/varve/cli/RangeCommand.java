@@ -3,7 +3,6 @@ package dev.varve.cli;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
-import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
@@ -138,10 +137,6 @@ final class RangeCommand implements Callable<Integer> {
             if (count == 0 && most > 0 && after == null) {
                 requireRight(client, prefix);
             }
-        } catch (RefusedException e) {
-            throw FolderReader.isUnsupported(e)
-                    ? new Failure("The server is too old for --folders. Upgrade it, or list keys with --prefix.", e)
-                    : e;
         }
         if (countOnly) {
             printCount(count);

@@ -194,21 +194,9 @@ final class WatchCommand implements Callable<Integer> {
     }
 
     private static LineReader open(VarveClient client, RequestTarget watch) {
-        RequestTarget withTypes = watch.with(QueryParameters.TYPES, "true");
-        for (RequestTarget target : List.of(
-                withTypes.with(QueryParameters.LARGE, "auto"),
-                withTypes.with(QueryParameters.LARGE, "size"),
-                withTypes)) {
-            try {
-                return client.lines(target.text());
-            } catch (RefusedException e) { // An older server lacks "auto", chunked strings, or even collections.
-                if (!e.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())
-                        && !e.code().equals(ErrorCode.MALFORMED_PARAMETER.code())) {
-                    throw e;
-                }
-            }
-        }
-        return client.lines(watch.text());
+        return client.lines(watch.with(QueryParameters.TYPES, "true")
+                .with(QueryParameters.LARGE, "auto")
+                .text());
     }
 
     /** Prints all entries, in place of whatever the reader has, and returns their revision. */

@@ -5,6 +5,7 @@ import com.sun.net.httpserver.HttpServer;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
 import dev.varve.protocol.RespStatus;
+import dev.varve.storage.KeyRange;
 import dev.varve.testkit.network.FreePort;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -82,8 +83,11 @@ public final class FakeServer implements AutoCloseable {
     /** Changes of the cluster that were asked for. */
     public final List<String> changes = new CopyOnWriteArrayList<>();
 
-    /** The problem with which it answers a request for its findings. If empty, it lacks that route. */
+    /** The problem with which it answers a request for its findings; empty for none. */
     public volatile String refusesFindings = "";
+
+    /** The answer of {@code /v1/admin/findings}. */
+    public volatile String findingsPage = "";
 
     /** How often it says that it is not ready. */
     public final AtomicInteger unready = new AtomicInteger();
@@ -159,7 +163,7 @@ public final class FakeServer implements AutoCloseable {
                 answer(exchange, found ? 200 : 500, found ? new byte[0] : problem("key-not-found"));
             }
             case "/batchput" -> batch(exchange);
-            case "/range" -> {
+            case "/range", "/v1/keys" -> {
                 rangeQuery = exchange.getRequestURI().getRawQuery();
                 if (strangePage.isEmpty()) {
                     range(exchange, query);
@@ -172,8 +176,6 @@ public final class FakeServer implements AutoCloseable {
                 String next = watches.poll();
                 if (next == null) {
                     exchange.close();
-                } else if (next.endsWith("-parameter")) {
-                    answer(exchange, 400, problem(next));
                 } else {
                     boolean refused = !next.endsWith("\n");
                     answer(
@@ -203,9 +205,11 @@ public final class FakeServer implements AutoCloseable {
                         refusesChanges ? 400 : 200,
                         refusesChanges ? problem("invalid-argument") : clusterPage.getBytes(StandardCharsets.UTF_8));
             }
-            case String path
-            when path.equals("/v1/admin/findings") && !refusesFindings.isEmpty() ->
-                answer(exchange, 503, refusesFindings.getBytes(StandardCharsets.UTF_8));
+            case "/v1/admin/findings" ->
+                answer(
+                        exchange,
+                        refusesFindings.isEmpty() ? 200 : 503,
+                        (refusesFindings.isEmpty() ? findingsPage : refusesFindings).getBytes(StandardCharsets.UTF_8));
             case "/readyz" -> {
                 boolean ready = unready.getAndUpdate(count -> Math.max(0, count - 1)) == 0;
                 answer(exchange, ready ? 200 : 503, (ready ? "ready\n" : UNREADY).getBytes(StandardCharsets.UTF_8));
@@ -313,10 +317,19 @@ public final class FakeServer implements AutoCloseable {
     }
 
     private void range(HttpExchange exchange, Map<String, byte[]> query) throws IOException {
-        NavigableMap<byte[], byte[]> range = entries.subMap(query.get("start"), true, query.get("end"), true);
+        byte[] prefix = query.getOrDefault("prefix", new byte[0]);
+        NavigableMap<byte[], byte[]> range = entries.tailMap(query.getOrDefault("start", prefix), true);
+        byte[] end = query.getOrDefault("end", KeyRange.prefix(prefix).end());
+        if (end != null) {
+            range = range.headMap(end, exchange.getRequestURI().getPath().equals("/range"));
+        }
         byte[] after = query.get("after");
         if (after != null) {
             range = range.tailMap(after, false);
+        }
+        if (query.containsKey("count_only")) {
+            answer(exchange, 200, ("{\"count\":" + range.size() + "}").getBytes(StandardCharsets.UTF_8));
+            return;
         }
         byte[] limitText = query.get("limit");
         long limit = limitText == null ? Long.MAX_VALUE : Long.parseLong(new String(limitText, StandardCharsets.UTF_8));
@@ -324,6 +337,10 @@ public final class FakeServer implements AutoCloseable {
         exchange.sendResponseHeaders(200, 0);
         OutputStream body = exchange.getResponseBody();
         JsonGenerator generator = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), body);
+        boolean isPage = exchange.getRequestURI().getPath().equals("/v1/keys");
+        if (isPage) {
+            generator.writeStartObject().writeName("entries");
+        }
         generator.writeStartArray();
         long sent = 0;
         for (Map.Entry<byte[], byte[]> entry : range.entrySet()) {
@@ -340,6 +357,9 @@ public final class FakeServer implements AutoCloseable {
             EntryJson.write(generator, new Entry(entry.getKey(), entry.getValue()));
         }
         generator.writeEndArray();
+        if (isPage) {
+            generator.writeNullProperty("next").writeEndObject();
+        }
         generator.close();
     }
 

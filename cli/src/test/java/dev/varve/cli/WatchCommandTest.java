@@ -3,7 +3,6 @@ package dev.varve.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.protocol.ErrorCode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -53,20 +52,6 @@ class WatchCommandTest {
                     .containsExactly(
                             "prefix=a%2F&after=7-2&heartbeat=10000ms&types=true&large=auto",
                             "prefix=a%2F&after=7-1&heartbeat=10000ms&types=true&large=auto");
-        }
-    }
-
-    @Test
-    void itAsksOlderServersForLess() throws IOException {
-        try (FakeServer server = new FakeServer()) {
-            server.watches.add(ErrorCode.MALFORMED_PARAMETER.code());
-            server.watches.add(ErrorCode.UNKNOWN_PARAMETER.code());
-            server.watches.add(PUT + NOT_ALLOWED);
-            shell.run("watch", "--url", server.url(), "--after", "now");
-            assertThat(shell.out()).isEqualTo(PUT);
-            assertThat(server.watchQueries)
-                    .map(query -> query.replace("heartbeat=10000ms&types=true", ""))
-                    .containsExactly("&large=auto", "&large=size", "");
         }
     }
 

@@ -60,12 +60,6 @@ final class ErrorResponses {
         return CODES.contains(refusal.code());
     }
 
-    /** Returns whether the server is of a version that has no collections, and so does not know their parameters. */
-    static boolean knowsNoCollections(RefusedException refusal) {
-        return refusal.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())
-                || refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
-    }
-
     /** Returns whether a gateway has no route to the server. Some say so while the server restarts. */
     static boolean isNoRoute(RefusedException refusal) {
         return refusal.status() == 404 && !isVarves(refusal);

@@ -2,7 +2,6 @@ package dev.varve.client;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Headers;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.QueryParameters;
@@ -95,18 +94,7 @@ public final class VarveClient implements AutoCloseable {
      */
     public @Nullable ValueStream open(byte[] key) {
         try {
-            return open(Routes.KEY, key);
-        } catch (RefusedException e) {
-            if (!e.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
-                throw e;
-            }
-            return open(Routes.READ, key); // The first version has only this route.
-        }
-    }
-
-    private @Nullable ValueStream open(String route, byte[] key) {
-        try {
-            return new ValueStream(transport, Call.get(target(route, key)));
+            return new ValueStream(transport, Call.get(target(Routes.KEY, key)));
         } catch (NotFoundException missing) {
             return null;
         }
@@ -314,7 +302,7 @@ public final class VarveClient implements AutoCloseable {
 
     /**
      * Like {@link #range(RangeQuery)}, but the entries also have the time until their keys expire, and the range can
-     * be in descending order or without values. A server of an older version ignores that, except for the order.
+     * be in descending order or without values.
      */
     public RangeReader entries(RangeQuery range) {
         return entries(range, null);
@@ -375,16 +363,9 @@ public final class VarveClient implements AutoCloseable {
     }
 
     private RangeReader entriesWith(String parameter, RangeQuery range, @Nullable String consistency) {
-        try {
-            RequestTarget target = target(parameter, range).with(QueryParameters.CONSISTENCY, consistency);
-            String accept = parameter.equals(QueryParameters.ITEMS) ? KeysJson.TTL_FROM_START : null;
-            return range(Call.get(target.text()).with("Accept", accept), range.keysOnly());
-        } catch (RefusedException e) {
-            if (!ErrorResponses.knowsNoCollections(e)) {
-                throw e;
-            }
-            return entries(range, consistency);
-        }
+        RequestTarget target = target(parameter, range).with(QueryParameters.CONSISTENCY, consistency);
+        String accept = parameter.equals(QueryParameters.ITEMS) ? KeysJson.TTL_FROM_START : null;
+        return range(Call.get(target.text()).with("Accept", accept), range.keysOnly());
     }
 
     /**
@@ -398,14 +379,7 @@ public final class VarveClient implements AutoCloseable {
     }
 
     private RangeReader entries(RangeQuery range, @Nullable String consistency) {
-        try {
-            return range(range.keysTarget().with(QueryParameters.CONSISTENCY, consistency), range.keysOnly());
-        } catch (RefusedException e) {
-            if (range.reverse() || !e.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
-                throw e;
-            }
-            return range(range.target().with(QueryParameters.CONSISTENCY, consistency), false);
-        }
+        return range(range.keysTarget().with(QueryParameters.CONSISTENCY, consistency), range.keysOnly());
     }
 
     /** Returns the number of strings in a range. */
@@ -415,14 +389,7 @@ public final class VarveClient implements AutoCloseable {
 
     /** Returns the number of keys in a range, strings and collections. */
     public long countWithTypes(RangeQuery range) {
-        try {
-            return count(range.keysTarget().with(QueryParameters.TYPES, "true"));
-        } catch (RefusedException e) {
-            if (!ErrorResponses.knowsNoCollections(e)) {
-                throw e;
-            }
-            return count(range);
-        }
+        return count(range.keysTarget().with(QueryParameters.TYPES, "true"));
     }
 
     private long count(RequestTarget keys) {

@@ -8,7 +8,6 @@ import dev.varve.protocol.Routes;
 import java.io.InputStream;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -31,8 +30,7 @@ public final class Watch implements AutoCloseable {
 
     private final Transport transport;
 
-    /** The request, and then the simpler ones for older servers. */
-    private final List<RequestTarget> targets = new ArrayList<>();
+    private RequestTarget target;
 
     private final Duration patience;
 
@@ -71,18 +69,18 @@ public final class Watch implements AutoCloseable {
                 ? HEARTBEAT_MIN
                 : third.compareTo(HEARTBEAT_MAX) > 0 ? HEARTBEAT_MAX : third;
         this.patience = heartbeat.multipliedBy(HEARTBEATS_MISSED);
-        targets.add(new RequestTarget(Routes.WATCH)
+        this.target = new RequestTarget(Routes.WATCH)
                 .with(QueryParameters.PREFIX, prefix.length == 0 ? null : prefix)
-                .with(QueryParameters.HEARTBEAT, heartbeat.toMillis() + "ms"));
+                .with(QueryParameters.HEARTBEAT, heartbeat.toMillis() + "ms");
     }
 
     Watch withTypes() {
-        targets.addFirst(targets.getFirst().with(QueryParameters.TYPES, "true"));
+        target = target.with(QueryParameters.TYPES, "true");
         return this;
     }
 
     Watch withSizes() {
-        targets.addFirst(targets.getFirst().with(QueryParameters.LARGE, "size"));
+        target = target.with(QueryParameters.LARGE, "size");
         return this;
     }
 
@@ -209,20 +207,8 @@ public final class Watch implements AutoCloseable {
     }
 
     private void connect() {
-        for (int i = 0; ; i++) {
-            try {
-                connect(targets.get(i));
-                return;
-            } catch (RefusedException e) {
-                if (i == targets.size() - 1 || !ErrorResponses.knowsNoCollections(e)) {
-                    throw e;
-                }
-            }
-        }
-    }
-
-    private void connect(RequestTarget asked) {
-        Call call = Call.get(asked.with(QueryParameters.AFTER, revision).text()).withPatience(patience);
+        Call call =
+                Call.get(target.with(QueryParameters.AFTER, revision).text()).withPatience(patience);
         Transport.Answer<InputStream> answer = transport.sendOnce(
                 call, BodyHandlers.ofInputStream(), server, transport.servers().size() > 1);
         begun = true;

@@ -77,7 +77,7 @@ public final class WriteBatch {
     /**
      * Adds those items of a part that a collection lacks, and puts elements before those of a list. The part's time to
      * live is set only if the key does not exist. Part 0 of a hash fails with the code {@code invalid-argument} if a
-     * field has another value. Servers before version 0.4.0 refuse the batch.
+     * field has another value.
      */
     public WriteBatch merge(CollectionPart part) {
         return change("merge", part.key(), json -> EntryJson.writePart(json, part));

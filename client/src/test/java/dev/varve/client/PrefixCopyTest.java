@@ -66,22 +66,6 @@ class PrefixCopyTest {
     }
 
     @Test
-    void anOlderServerIsAskedWithoutTheParametersThatItLacks() throws Exception {
-        String unknown = answer("400 Bad Request", "", "{\"code\":\"unknown-parameter\"}");
-        try (ScriptedServer server =
-                        ScriptedServer.stalling(entries("", "7-1"), unknown, unknown, "HTTP/1.1 200 OK\r\n\r\n");
-                VarveClient client = waiter.connect(server.url());
-                PrefixCopy copy = client.copy(new byte[0])) {
-            assertThat(copy.entries()).isEmpty();
-            server.awaitRequests(4);
-            assertThat(server.requests())
-                    .endsWith(
-                            "GET /v1/watch?heartbeat=10000ms&types=true&after=7-1 HTTP/1.1\n",
-                            "GET /v1/watch?heartbeat=10000ms&after=7-1 HTTP/1.1\n");
-        }
-    }
-
-    @Test
     void itSaysWhenItsConnectionIsSilentAndFailsWithItsClient() throws Exception {
         try (ScriptedServer server =
                 ScriptedServer.stalling(entries(entry("a", "1"), "7-1"), "HTTP/1.1 200 OK\r\n\r\n", "")) {

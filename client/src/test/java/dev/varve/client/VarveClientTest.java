@@ -94,24 +94,6 @@ class VarveClientTest {
     }
 
     @Test
-    void entriesOfAServerWithoutTheirRouteComeAsARange() throws IOException {
-        String unknown = answer("404 Not Found", "", "{\"code\":\"no-such-route\",\"title\":\"No such route\"}");
-        RangeQuery query = RangeQuery.between(KEY, KEY);
-        try (ScriptedServer server = new ScriptedServer(unknown, answer("200 OK", "", "[]"), unknown);
-                VarveClient client = client(server.url())) {
-            try (RangeReader reader = client.staleEntries(query)) {
-                assertThat(reader.next()).isNull();
-            }
-            assertThatThrownBy(() -> client.entries(query.withReverse())).isInstanceOf(RefusedException.class);
-            assertThat(server.requests())
-                    .containsExactly(
-                            "GET /v1/keys?start=key&end=key%00&consistency=stale HTTP/1.1\n",
-                            "GET /range?start=key&end=key&consistency=stale HTTP/1.1\n",
-                            "GET /v1/keys?start=key&end=key%00&reverse=true HTTP/1.1\n");
-        }
-    }
-
-    @Test
     void getReturnsTheBytesOrNullForAMissingKey() throws IOException {
         String missing = answer("404 Not Found", "", "{\"code\":\"key-not-found\",\"title\":\"There is no such key\"}");
         try (ScriptedServer server = new ScriptedServer(answer("200 OK", "", "value"), missing);

@@ -91,13 +91,6 @@ public record Command(
         return new Command(conditions, plain, List.of(), onFailure, resultBytesMax, request, sender, users, observer);
     }
 
-    /** Returns this command with a further limit for its results. */
-    public Command returningAtMost(int bytes) {
-        return bytes >= resultBytesMax
-                ? this
-                : new Command(conditions, changes, operations, onFailure, bytes, request, sender, users, observer);
-    }
-
     /** Returns until when the command may wait; see {@link WaitObserver#deadlineNanos}. */
     public long deadlineNanos(long firstNanos) {
         return observer == null ? firstNanos : observer.deadlineNanos(firstNanos);

@@ -295,7 +295,7 @@ final class Run {
             prior.checkTaken("return", resultBytes - prior.longStringBytes);
         }
         long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
-        state.limits().checkBatch("return", overhead); // A node of 0.3.0 takes no larger message.
+        state.limits().checkBatch("return", overhead);
         prior.checkTaken("return", resultBytes + overhead - prior.longStringBytes);
         if (resultBytes > state.limits().writeBytesMax()) {
             view.hold(prior.isLarge() ? RESULT_COPIES * resultBytes : resultBytes);

@@ -6,8 +6,7 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
 /**
- * The program that runs {@code varve backup run}: the member {@code archiver} of a {@link RepositoryReport}, from
- * version 0.6.0 on.
+ * The program that runs {@code varve backup run}: the member {@code archiver} of a {@link RepositoryReport}.
  *
  * @param level the highest level of a cluster that it can read
  */

@@ -13,7 +13,7 @@ import java.util.List;
  * @param wallMicros the node's wall clock after the checkpoint was made, in microseconds since 1970
  * @param clusterMicros its cluster time at the same moment
  * @param shards the shards of the cluster, with all that were split off before the checkpoint; empty without shards
- * @param descriptor the shard's descriptor after the checkpoint, in base64; empty for the root, and from version 0.4
+ * @param descriptor the shard's descriptor after the checkpoint, in base64; empty for the root
  */
 public record BackupHold(
         String id,

@@ -7,15 +7,15 @@ import java.util.stream.Stream;
 
 /**
  * The answer of {@value Routes#BACKUP_STATUS}. Its member {@code repositories} has a {@link RepositoryStatus} for each
- * repository, with the further member {@code name}. For clients of 0.3.0, the top level also has the {@link
- * BackupProgress} of the repository that reaches furthest.
+ * repository, with the further member {@code name}. The top level also has the {@link BackupProgress} of
+ * the repository that reaches furthest.
  *
  * <p>{@code DELETE /v1/backup/status?repository=NAME} drops a repository from the status. It needs the right {@code
  * admin}.
  */
 public record BackupOverview(List<RepositoryStatus> repositories) {
 
-    /** The name under which the reports of commands of 0.3.0 are kept. */
+    /** The name under which reports are kept that name no repository. */
     public static final String UNNAMED = "unnamed";
 
     public BackupOverview {
@@ -59,14 +59,8 @@ public record BackupOverview(List<RepositoryStatus> repositories) {
         });
     }
 
-    /** Reads the answer of a server. The one status of a server of 0.3.0 becomes an unnamed repository. */
+    /** Reads the answer of a server. */
     public static BackupOverview parse(String text) {
-        JsonFields json = JsonFields.parse(text);
-        if (json.has("repositories")) {
-            return new BackupOverview(json.objects("repositories", RepositoryStatus::read));
-        }
-        BackupProgress progress = BackupProgress.read(json);
-        return new BackupOverview(
-                progress.equals(BackupProgress.NONE) ? List.of() : List.of(RepositoryStatus.of(null, progress)));
+        return new BackupOverview(JsonFields.parse(text).objects("repositories", RepositoryStatus::read));
     }
 }

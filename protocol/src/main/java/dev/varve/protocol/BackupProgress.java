@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param archive all writes before this time are archived
  * @param verified the time of the last {@code backup verify} that found no damage
  * @param periods the newest periods that can be restored, oldest first
- * @param backups the newest backups, oldest first. Older commands report none
+ * @param backups the newest backups, oldest first
  * @param damagedObjects how many objects the last {@code backup verify} found damaged or missing; null if unknown
  * @param reported when the node got the last report. A request need not have it
  */
@@ -95,18 +95,6 @@ public record BackupProgress(
     /** Returns this report with the time at which a node got it. */
     public BackupProgress reportedAt(Instant time) {
         return new BackupProgress(backup, archive, verified, periods, backups, damagedObjects, time);
-    }
-
-    /** Returns this state with only the oldest of its periods and backups, which makes it small. */
-    public BackupProgress summary() {
-        return new BackupProgress(
-                backup,
-                archive,
-                verified,
-                periods.stream().limit(1).toList(),
-                backups.stream().limit(1).toList(),
-                damagedObjects,
-                reported);
     }
 
     public String toJson() {

@@ -19,7 +19,7 @@ public final class KeysJson {
 
     /**
      * The media type of an answer in which each time to live counts from the start of the answer. A client cannot know
-     * how long an entry has waited in buffers. Older servers answer with plain JSON.
+     * how long an entry has waited in buffers. Servers of 0.6.0 answer with plain JSON.
      */
     public static final String TTL_FROM_START = "application/json; ttl=from-start";
 

@@ -12,7 +12,7 @@ public final class ParameterText {
     /** The longest time for which a secret can be valid: about ten years. */
     public static final Duration LIFETIME_MAX = Duration.ofDays(3_660);
 
-    /** The shortest time to live that lists and exports show. Clients and servers of 0.2.0 refuse a shorter one. */
+    /** The shortest time to live that lists and exports show. */
     public static final Duration TIME_TO_LIVE_LISTED_MIN = Duration.ofMillis(500);
 
     /**

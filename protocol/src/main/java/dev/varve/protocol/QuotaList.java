@@ -29,7 +29,7 @@ public record QuotaList(List<Item> quotas) {
      * @param whenFull {@link #REFUSE}, {@link #EVICT} or {@link #EVICT_EXPIRING}
      * @param usedBytes an estimate, like the keys
      * @param counted false while a part of the prefix has no count, so that the size and the keys are too low
-     * @param evictableBytes the part of the used bytes that eviction can free; null from a server of 0.4.0
+     * @param evictableBytes the part of the used bytes that eviction can free
      */
     public record Item(
             long id,
@@ -42,7 +42,7 @@ public record QuotaList(List<Item> quotas) {
             long evictedKeys,
             long refusedWrites,
             long slowedWrites,
-            @Nullable Long evictableBytes) {
+            long evictableBytes) {
 
         /** Returns whether the quota may delete keys. So does an action that this version does not know. */
         public boolean evicts() {
@@ -51,8 +51,7 @@ public record QuotaList(List<Item> quotas) {
 
         /** Returns whether the keys that cannot be evicted have reached the limit. */
         public boolean refusesNow() {
-            long evictable = evictableBytes != null ? evictableBytes : evicts() ? usedBytes : 0;
-            return usedBytes - evictable >= maxBytes;
+            return usedBytes - evictableBytes >= maxBytes;
         }
 
         private void write(JsonWriter json) {
@@ -81,7 +80,7 @@ public record QuotaList(List<Item> quotas) {
                     json.number("evictedKeys"),
                     json.number("refusedWrites"),
                     json.number("slowedWrites"),
-                    json.optionalNumber("evictableBytes"));
+                    json.number("evictableBytes"));
         }
     }
 

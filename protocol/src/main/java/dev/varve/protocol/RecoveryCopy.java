@@ -38,10 +38,9 @@ public record RecoveryCopy(
         json.text("warning", warning);
     }
 
-    /** Reads the field of an answer. Returns null if the server is older than 0.6.0, and omits it. */
-    public static @Nullable List<RecoveryCopy> parseAll(String answer) {
-        JsonFields json = JsonFields.parse(answer);
-        return json.has(FIELD) ? json.objects(FIELD, RecoveryCopy::read) : null;
+    /** Reads the field of an answer. */
+    public static List<RecoveryCopy> parseAll(String answer) {
+        return JsonFields.parse(answer).objects(FIELD, RecoveryCopy::read);
     }
 
     private static RecoveryCopy read(JsonFields json) {

@@ -19,7 +19,7 @@ import tools.jackson.core.JacksonException;
  *  "drill":{"time":"2026-12-29T04:00:00Z","durationMillis":81000,"moment":"2026-12-29T03:59:50Z","error":null}}
  * }</pre>
  *
- * @param repository null for the reports of commands of 0.3.0, which name none
+ * @param repository null if the report names none
  * @param interval the time between the archiver's requests for the log; null if unknown
  * @param failures the last failure of each task
  * @param succeeded the tasks whose last attempt succeeded, which ends their failures

@@ -5,7 +5,7 @@ import java.util.List;
 /**
  * The answer of {@value Routes#SHARDS_RESTORE}. Its JSON has the members of the recovery, and {@code missing}.
  *
- * @param missing the parts of the shard's range that the restored store lacks. A server of 0.5.0 names none
+ * @param missing the parts of the shard's range that the restored store lacks
  */
 public record ShardRestoreAnswer(ShardRestore restore, List<Event.Range> missing) {
 

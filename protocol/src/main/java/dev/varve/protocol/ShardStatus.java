@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param jobs the running jobs, and the last ones that have ended, by their numbers
  * @param balancer null without shards
  * @param retired the shards that a merge has retired, and that are not deleted yet
- * @param gaps the ranges that have no shard, in the order of their keys. Servers up to 0.5.0 report none
+ * @param gaps the ranges that have no shard, in the order of their keys
  */
 public record ShardStatus(
         int replicas,

@@ -62,7 +62,7 @@ public record UserStatus(
      * How complete the last uses of the secrets are.
      *
      * @param since the last start of a node. Earlier uses may be forgotten
-     * @param silent the nodes whose uses are missing, because they did not answer or run an older version
+     * @param silent the nodes whose uses are missing, because they did not answer
      */
     public record Usage(Instant since, List<String> silent) {
 

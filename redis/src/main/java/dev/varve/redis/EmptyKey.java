@@ -2,7 +2,6 @@ package dev.varve.redis;
 
 import dev.varve.redis.RedisCommand.Flag;
 import java.util.Set;
-import java.util.stream.IntStream;
 
 /** The store has no empty key. So that key counts as absent, and only a command that could create it is refused. */
 public final class EmptyKey {
@@ -28,23 +27,6 @@ public final class EmptyKey {
     private static final String REFUSAL = "ERR the key is empty. Varve needs a key of at least one byte";
 
     private EmptyKey() {}
-
-    /** Returns whether one of the keys of a command is empty. */
-    public static boolean isNamed(Keys keys, Arguments arguments) {
-        return hasEmptyArgument(arguments)
-                && IntStream.of(keys.indexes(arguments)).anyMatch(index -> arguments.bytes(index).length == 0);
-    }
-
-    /**
-     * Versions before 0.6.0 cannot decode a forwarded command that names the empty key, and do not answer it.
-     *
-     * @throws CommandException if a member may run such a version
-     */
-    public static void requireNoOlderMember(RedisNode node) {
-        if (node.mayHaveOlderMembers()) {
-            throw new CommandException(REFUSAL);
-        }
-    }
 
     /**
      * Checks a command whose arguments have the right number.

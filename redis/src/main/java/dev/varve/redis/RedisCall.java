@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RedisCall implements EncodedOperation, Task {
 
-    /** An optional byte after the arguments, which version 0.3 ignores. */
+    /** An optional byte after the arguments. */
     private static final byte IN_PIPELINE = 1;
 
     private final RedisCommand command;

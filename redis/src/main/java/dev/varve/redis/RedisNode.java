@@ -4,7 +4,6 @@ import dev.varve.commands.UploadStep;
 import dev.varve.commands.operations.EncodedOperation;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
-import java.util.function.BooleanSupplier;
 
 /**
  * What commands need of the node on which they run. Every server has one, also without a port for Redis clients,
@@ -21,7 +20,6 @@ public final class RedisNode implements EncodedOperation.Decoder {
     private volatile Audience audience = Audience.NOBODY;
     private volatile Cursors cursors = Cursors.NONE;
     private volatile KeyStretches stretches = KeyStretches.NONE;
-    private volatile BooleanSupplier olderMembers = () -> false;
 
     /** The subscribers of this node. */
     Audience audience() {
@@ -46,15 +44,6 @@ public final class RedisNode implements EncodedOperation.Decoder {
 
     public void setStretches(KeyStretches ofNode) {
         stretches = ofNode;
-    }
-
-    /** Whether a member of the cluster may run a version before 0.6.0. */
-    boolean mayHaveOlderMembers() {
-        return olderMembers.getAsBoolean();
-    }
-
-    public void setOlderMembers(BooleanSupplier mayExist) {
-        olderMembers = mayExist;
     }
 
     @Override

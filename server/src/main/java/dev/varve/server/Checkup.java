@@ -2,15 +2,12 @@ package dev.varve.server;
 
 import static dev.varve.protocol.Finding.Severity.ERROR;
 
-import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
-import dev.varve.protocol.NodeReports;
 import dev.varve.replication.members.NodeProfile;
-import dev.varve.server.findings.BackupChecks;
 import dev.varve.server.findings.ClusterChecks;
 import dev.varve.server.findings.Exposure;
 import dev.varve.server.findings.Machine;
@@ -28,7 +25,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Runs the checks of a server in another process: for a server that is stopped, or too old to run them itself. */
+/** Runs the checks of a stopped server, in another process. */
 @SuppressWarnings("exports") // The command line reads the modules of these types itself.
 public final class Checkup {
 
@@ -120,21 +117,5 @@ public final class Checkup {
                 node,
                 "The server would not start. " + (why.endsWith(".") ? why : why + "."),
                 "Correct that, and run 'varve doctor' again.");
-    }
-
-    /**
-     * Checks the answers of a server that has no findings of its own.
-     *
-     * @param backups null if the server does not tell
-     */
-    public static FindingsReport ofOlderServer(
-            ClusterStatus status, List<DamageReport.Place> damage, @Nullable BackupOverview backups, Instant now) {
-        List<Finding> found = new ArrayList<>(ClusterChecks.check(status, 0, now));
-        found.addAll(StoreChecks.damage(status.node(), status.cluster() != null, damage));
-        if (backups != null) {
-            found.addAll(BackupChecks.check(backups, now));
-        }
-        return new FindingsReport(
-                found, List.of(), List.of(new NodeReports.Missing(status.node(), NodeReports.Missing.OLDER)));
     }
 }

@@ -22,7 +22,6 @@ import dev.varve.service.NodeCursors;
 import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
-import dev.varve.service.admin.Questions;
 import dev.varve.service.admin.QuotaAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
@@ -163,7 +162,6 @@ final class ClientPorts {
         scripts.node().setAudience(waits.channels().audience());
         scripts.node().setCursors(new NodeCursors(served));
         scripts.functions().setLibraries(admin.libraries()::known);
-        admin.questions().answer(Questions.Topic.BACKUPS, backups::answer);
         ScriptKill.answer(admin.questions(), scripts);
         Findings findings =
                 new Findings(served, admin, backups, insight.checks(), insight::failures, options, environment);

@@ -114,32 +114,20 @@ public final class VarveServer implements AutoCloseable {
      * @throws StartupException if the server cannot be started. Everything that was opened is then closed again
      */
     public static VarveServer start(ServerOptions options, Runnable onLive) {
-        return start(options, onLive, false);
-    }
-
-    /**
-     * Like {@link #start(ServerOptions, Runnable)}.
-     *
-     * @param holdsLongKeys true if the limit for keys is a default that older members lack. A node of a cluster then
-     *     stores keys above 4 KiB only while no member is older than 0.6.0
-     */
-    public static VarveServer start(ServerOptions options, Runnable onLive, boolean holdsLongKeys) {
-        IntConsumer levels = new LevelLog(options.minLevel(), options.maxLevel())::look;
-        return start(options, Environment.system(), onLive, levels, holdsLongKeys);
+        return start(options, Environment.system(), onLive, new LevelLog(options.minLevel(), options.maxLevel())::look);
     }
 
     /** Starts the server in the given environment, for tests. */
     static VarveServer start(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {}, new LevelLog(options.minLevel(), options.maxLevel())::look, false);
+        return start(options, environment, () -> {}, new LevelLog(options.minLevel(), options.maxLevel())::look);
     }
 
     /** Starts a server whose data are thrown away. It does not log their level, which is not that of the real data. */
     static VarveServer startScratch(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {}, level -> {}, false);
+        return start(options, environment, () -> {}, level -> {});
     }
 
-    private static VarveServer start(
-            ServerOptions options, Environment given, Runnable onLive, IntConsumer levels, boolean holdsLongKeys) {
+    private static VarveServer start(ServerOptions options, Environment given, Runnable onLive, IntConsumer levels) {
         Environment environment = given.with(allocator(options, given.heapBytes()));
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
@@ -147,14 +135,8 @@ public final class VarveServer implements AutoCloseable {
         Scripts redis = scripts(options, environment);
         OwnedFiles files = OwnedFiles.of(environment.files(), options.data());
         Journal journal = new Journal(environment.with(files), options.data(), options.nodeId());
-        LongKeys longKeys = holdsLongKeys && options.cluster() != null ? new LongKeys(files, options.data()) : null;
         NodeProfile profile = new NodeProfile(
-                options.maxLevel(),
-                certificates::inUse,
-                redis,
-                journal.events(),
-                options.valueLimits(),
-                longKeys == null ? () -> null : longKeys::refusal);
+                options.maxLevel(), certificates::inUse, redis, journal.events(), options.valueLimits());
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         if (cluster != null && !options.electionTimeout().equals(ServerOptions.ELECTION_TIMEOUT_MIN)) {
             logger.info(
@@ -178,13 +160,6 @@ public final class VarveServer implements AutoCloseable {
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, options, levels);
-            if (longKeys != null) {
-                longKeys.follow(served, ports.loops(), reads);
-                redis.node().setOlderMembers(() -> longKeys.refusal() != null);
-            } else {
-                ServedStore opened = served;
-                redis.node().setOlderMembers(() -> LongKeys.hasOldMember(opened));
-            }
             if (options.minLevel() > 0) {
                 new MinLevel(options.minLevel(), served, ports.loops()).raise();
             }

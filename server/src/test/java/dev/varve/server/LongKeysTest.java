@@ -6,14 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.StoreOptions;
-import dev.varve.testkit.FaultPlan;
-import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,42 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Keys above 4 KiB, and the request lines that they need. */
 class LongKeysTest {
 
-    private static final Path DATA = Path.of("/data");
-    private static final Map<String, String> UPGRADED = Map.of("a", "0.6.0", "b", "0.10.0", "c", "unpackaged");
-    private static final Map<String, String> MIXED = Map.of("a", "0.6.0", "b", "0.5.0-SNAPSHOT", "c", "");
-    private static final Map<String, String> ONE_SILENT = Map.of("a", "0.6.0", "b", "0.6.0", "c", "");
-
     private static final int KEY_BYTES = 16 << 10;
-
-    private final SimulatedFileSystem files = new SimulatedFileSystem();
-
-    private LongKeys startAndHear(List<Map<String, String>> reports) {
-        LongKeys keys = new LongKeys(files, DATA);
-        reports.forEach(versions -> keys.decide(versions, Runnable::run));
-        return keys;
-    }
-
-    @Test
-    void eachMemberMustHaveReportedANewVersionOnce() throws IOException {
-        files.createDirectories(DATA);
-        assertThat(startAndHear(List.of(Map.of())).refusal()).contains("versions of all members");
-        assertThat(startAndHear(List.of(ONE_SILENT)).refusal()).contains("node 'c' has reported");
-        assertThat(startAndHear(List.of(MIXED)).refusal()).contains("node 'b' runs version 0.5.0");
-        assertThat(startAndHear(List.of(MIXED, UPGRADED)).refusal()).isNull();
-        assertThat(startAndHear(List.of(ONE_SILENT)).refusal()).isNull();
-
-        assertThat(startAndHear(List.of(MIXED)).refusal()).as("a downgrade").contains("node 'b'");
-        assertThat(startAndHear(List.of(ONE_SILENT)).refusal()).contains("node 'c'");
-    }
-
-    @Test
-    void aFileThatCannotBeWrittenCostsOnlyTheMemoryOfEarlierReports() throws IOException {
-        files.createDirectories(DATA);
-        files.faults().failFrom(_ -> true, 1, FaultPlan::inputOutputError);
-        assertThat(startAndHear(List.of(UPGRADED, ONE_SILENT)).refusal()).isNull();
-        files.faults().heal();
-        assertThat(startAndHear(List.of(ONE_SILENT)).refusal()).contains("node 'c'");
-    }
 
     private static ServerOptions.Builder options(Path directory) {
         return ServerOptions.builder(directory)
@@ -76,7 +38,7 @@ class LongKeysTest {
     void onlyPlainStringsHaveLongKeys(@TempDir Path directory) throws IOException {
         String key = "k".repeat(KEY_BYTES);
         String large = "v".repeat(100_000);
-        try (VarveServer server = VarveServer.start(options(directory).build(), () -> {}, true);
+        try (VarveServer server = VarveServer.start(options(directory).build());
                 RedisSocket redis = new RedisSocket(
                         Objects.requireNonNull(server.respAddress()).getPort());
                 RawClient http = new RawClient(server.httpAddress())) {

@@ -10,6 +10,7 @@ import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.ShardJob;
 import dev.varve.server.RawClient.Answer;
+import dev.varve.storage.format.ClusterLevel;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -30,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class OldArchiverTest {
 
-    /** The report of version 0.4.0, without its closing brace. */
+    /** A report without its closing brace. */
     private static final String REPORT = "{\"archive\":\"2020-01-01T00:00:00Z\",\"intervalMillis\":1000";
 
     private ShardedCluster cluster;
@@ -77,11 +78,11 @@ class OldArchiverTest {
         int upper = cluster.split("m");
         send("a", "PUT /put?key=apple", "1");
         send("a", "PUT /put?key=pear", "2");
-        report("");
-        assertThat(send("b", "GET " + Routes.FINDINGS, "")).contains("outdated-archiver", "0.4.0");
+        report(",\"archiver\":{\"version\":\"older\",\"level\":8}");
+        assertThat(send("b", "GET " + Routes.FINDINGS, "")).contains("outdated-archiver", "older");
 
         ShardJob job = ShardJob.parse(send("a", "POST /v1/shards/merge?shard=1&with=" + upper, ""));
-        assertThat(job.note()).contains("stops a log archive", "0.4.0");
+        assertThat(job.note()).contains("stops a log archive", "older");
         ShardedCluster.until(
                 "the merge is listed",
                 () -> cluster.shards("a").map().catalogue().isRetired(1));
@@ -98,13 +99,11 @@ class OldArchiverTest {
             index++;
         }
         assertThat(readable.isComplete()).isFalse();
-        log(target, index, answer -> answer.text().contains("0.4.0, which is too old for level 9"));
+        log(target, index, answer -> answer.text().contains("older, which is too old for level 9"));
 
-        for (String newer : List.of(",\"archivedRevision\":1", ",\"archiver\":{\"version\":\"0.6.0\",\"level\":9}")) {
-            report(newer);
-            log(target, index, answer -> answer.status() == 200);
-            assertThat(send("b", "GET " + Routes.FINDINGS, "")).doesNotContain("outdated-archiver");
-        }
+        report(",\"archiver\":{\"version\":\"newer\",\"level\":" + ClusterLevel.HIGHEST + "}");
+        log(target, index, answer -> answer.status() == 200);
+        assertThat(send("b", "GET " + Routes.FINDINGS, "")).doesNotContain("outdated-archiver");
         for (String wrong : List.of("1", "{\"version\":\"a b\",\"level\":9}", "{\"version\":\"1\",\"level\":-1}")) {
             await(() -> "a", "PUT /v1/backup/status", "{\"archiver\":" + wrong + "}", answer -> answer.status() == 400);
         }

@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 
 /**
  * Replaces the Java names of options in an error with the options of a server. The store names its own options,
- * because programs embed it too. An error may also come from a leader that runs an older version.
+ * because programs embed it too.
  */
 final class OptionNames {
 

@@ -222,7 +222,7 @@ final class LeaderCalls implements ShardCalls {
         if (leader != null && !leader.equals(host.node())) {
             // The envelope of shard 0 would address the node, and not the root.
             RaftTransport transport = local == null || shard != 0 ? host.transport(shard) : local.transport();
-            if (checked != null && host.members().answers(leader, MessageIds.SHARD_SCAN)) {
+            if (checked != null) {
                 send(transport, leader, request, MessageIds.SHARD_SCAN, ShardCodec.encode(checked), reply);
             } else {
                 send(transport, leader, request, MessageIds.SHARD_CALL, ShardCodec.encode(request), reply);

@@ -54,11 +54,6 @@ final class ShardRoute extends Forwarding {
     }
 
     @Override
-    public boolean reportsProgress(String leader) {
-        return true;
-    }
-
-    @Override
     public StoreException explain(StoreException failure) {
         return explain(shard, leaders, failure);
     }

@@ -10,7 +10,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Checks a batch against the limits and turns it into the frames of one client write. */
@@ -25,11 +24,10 @@ final class BatchEncoder {
     /** Servers note each deadline under a key that is 9 bytes longer. */
     private static final int LONGEST_EXPIRING_KEY = LONGEST_BOUND - 9;
 
-    /** A server may hold back keys above this length. */
+    /** The value of a longer key cannot have chunks. */
     private static final int USUAL_KEY_BYTES = StoreOptions.defaults().maxKeyBytes();
 
     private final StoreOptions options;
-    private final Supplier<@Nullable String> longKeyRefusal;
 
     private final int valueBytesMax;
     private final String valueOption;
@@ -40,14 +38,11 @@ final class BatchEncoder {
         this.valueBytesMax = options.maxValueBytes();
         this.valueOption = "maxValueBytes";
         this.takesLargeValue = false;
-        this.longKeyRefusal = () -> null;
     }
 
     /** Creates the encoder of a server; see {@link StoreWriter#limitValues}. */
-    BatchEncoder(
-            StoreOptions options, int valueBytesMax, int stringBytesMax, Supplier<@Nullable String> longKeyRefusal) {
+    BatchEncoder(StoreOptions options, int valueBytesMax, int stringBytesMax) {
         this.options = options;
-        this.longKeyRefusal = longKeyRefusal;
         this.valueBytesMax = Math.min(valueBytesMax, stringBytesMax);
         this.valueOption = stringBytesMax < valueBytesMax ? "maxStringBytes" : "maxValueBytes";
         this.takesLargeValue = true;
@@ -162,15 +157,12 @@ final class BatchEncoder {
         switch (mutation) {
             case Mutation.OfValue put -> {
                 checkKey(put.key());
-                if (put.key().length > USUAL_KEY_BYTES) {
-                    checkLongKey(put.key());
-                }
                 if (put.deadlineMicros() != 0) {
                     checkExpiring(put.key());
                 }
                 if (isHead) { // A head is no value of a client, and may be larger than a small limit for these.
                     limit("the head", put.value().length, options.maxBatchBytes(), "maxBatchBytes");
-                } else if (takesLargeValue && put.key().length > USUAL_KEY_BYTES) { // It cannot have chunks.
+                } else if (takesLargeValue && put.key().length > USUAL_KEY_BYTES) {
                     String what = "the value of a key above " + USUAL_KEY_BYTES + " bytes";
                     limit(what, put.value().length, valueBytesMax, valueOption);
                 } else {
@@ -190,15 +182,6 @@ final class BatchEncoder {
             throw new StoreException(Kind.INVALID_ARGUMENT, "the key is empty; a key has at least one byte");
         }
         limit("the key", key.length, options.maxKeyBytes(), "maxKeyBytes");
-    }
-
-    private void checkLongKey(byte[] key) {
-        String refusal = longKeyRefusal.get();
-        if (refusal != null) {
-            throw new StoreException(
-                    Kind.TOO_LARGE,
-                    "the key has " + key.length + " bytes, the limit is " + USUAL_KEY_BYTES + " " + refusal);
-        }
     }
 
     private static void checkExpiring(byte[] key) {

@@ -10,7 +10,6 @@ import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.GroupCommit;
 import java.io.IOException;
 import java.util.List;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -55,16 +54,7 @@ public final class StoreWriter {
      * checks the size of new rows, since stored rows must remain movable under any limit.
      */
     public void limitValues(int valueBytesMax, int stringBytesMax) {
-        limitValues(valueBytesMax, stringBytesMax, () -> null);
-    }
-
-    /**
-     * Also lets a server hold back puts of keys above the default of {@link StoreOptions#maxKeyBytes}.
-     *
-     * @param longKeyRefusal returns why such a put is refused now, or null. Must not block
-     */
-    public void limitValues(int valueBytesMax, int stringBytesMax, Supplier<@Nullable String> longKeyRefusal) {
-        encoder = new BatchEncoder(options, valueBytesMax, stringBytesMax, longKeyRefusal);
+        encoder = new BatchEncoder(options, valueBytesMax, stringBytesMax);
     }
 
     // ------------------------------------------------------------------------------------------------------ steps

@@ -28,7 +28,7 @@ public interface Hold extends Closeable {
         return List.of();
     }
 
-    /** The descriptor of the shard, read after the checkpoint was made. Null for the root, and from version 0.4. */
+    /** The descriptor of the shard, read after the checkpoint was made. Null for the root. */
     default @Nullable Descriptor descriptor() {
         return null;
     }

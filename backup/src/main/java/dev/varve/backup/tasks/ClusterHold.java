@@ -154,7 +154,7 @@ final class ClusterHold implements AutoCloseable {
         }
     }
 
-    /** A node of version 0.4 tells no ranges, and its cluster has no merges. */
+    /** Returns whether the ranges of the holds cover all keys. A hold without a descriptor may have any of them. */
     private boolean hasAllKeys() {
         List<KeyRange> ranges = new ArrayList<>();
         for (Part part : parts.tailMap(1).values()) {

@@ -3,7 +3,6 @@ package dev.varve.cli.backup;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
-import dev.varve.cli.Failure;
 import dev.varve.cli.Printable;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
@@ -46,11 +45,6 @@ final class BackupDropCommand implements Callable<Integer> {
         String dropped;
         try (VarveClient client = connection.connect()) {
             dropped = dropByNameOrPath(client);
-        } catch (RefusedException e) {
-            if (e.code().equals(ErrorCode.METHOD_NOT_ALLOWED.code())) {
-                throw new Failure("The server is too old for this command. It forgets its status when it restarts.");
-            }
-            throw e;
         }
         console.println("Dropped " + Printable.of(dropped) + " from the status. Its backups were not touched.");
         return ExitCode.OK;

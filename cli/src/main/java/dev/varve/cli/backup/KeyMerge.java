@@ -3,7 +3,6 @@ package dev.varve.cli.backup;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.RestoredKey;
-import dev.varve.cli.Failure;
 import dev.varve.cli.backup.KeyReturn.Outcome;
 import dev.varve.cli.backup.MergeJournal.Position;
 import dev.varve.client.CollectionPart;
@@ -12,7 +11,6 @@ import dev.varve.client.Keys;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
-import dev.varve.client.WriteBatch;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
@@ -40,7 +38,6 @@ final class KeyMerge {
     /** The merge of a large collection reports its progress after so many items. */
     private static final int NOTED_ITEMS = 200_000;
 
-    private final VarveClient client;
     private final KeyReturn.Rules rules;
     private final LostKeys lost;
     private final LiveKeys live;
@@ -60,30 +57,12 @@ final class KeyMerge {
             MergeJournal journal,
             KeyReturn.Listener listener,
             ProgressListener progress) {
-        this.client = client;
         this.rules = rules;
         this.lost = lost;
         this.live = new LiveKeys(client);
         this.journal = journal;
         this.listener = listener;
         this.progress = progress;
-    }
-
-    /** Throws if the server or its leader cannot merge. Changes no key. */
-    static void checkSupport(VarveClient client, byte[] prefix) {
-        try {
-            client.write(
-                    new WriteBatch().merge(new CollectionPart(MergeJournal.key(prefix), "hash", 0, List.of(), null)));
-        } catch (RefusedException e) {
-            boolean oldLeader = has(e, ErrorCode.INVALID_ARGUMENT)
-                    && String.valueOf(e.getMessage()).contains("cannot take these items");
-            if (oldLeader || has(e, ErrorCode.MALFORMED_BODY)) {
-                throw new Failure("--merge needs version 0.4.0 on the server, and in a cluster also on the leader."
-                        + " Upgrade all nodes, or restore beside the live keys with --as PREFIX.");
-            } else if (!has(e, ErrorCode.WRONG_TYPE)) { // The journal explains that.
-                throw e;
-            }
-        }
     }
 
     private static boolean has(RefusedException refusal, ErrorCode code) {
@@ -255,9 +234,6 @@ final class KeyMerge {
 
         private Outcome outcomeOf(RefusedException refusal) {
             boolean isInvalid = has(refusal, ErrorCode.INVALID_ARGUMENT);
-            if (isInvalid) {
-                checkSupport(client, rules.prefix()); // An older node may lead by now.
-            }
             boolean hasOtherValue =
                     isInvalid && String.valueOf(refusal.getMessage()).contains("has another value");
             if (hasOtherValue || has(refusal, ErrorCode.WRONG_TYPE)) {

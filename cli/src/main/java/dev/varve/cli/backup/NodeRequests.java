@@ -159,12 +159,6 @@ final class NodeRequests implements AutoCloseable {
         if (is(refusal, ErrorCode.COMPACTED)) {
             return new LogGoneException("The log of " + url + " no longer has the entries that the archive needs.");
         }
-        if (is(refusal, ErrorCode.NO_SUCH_ROUTE)) {
-            return new UnavailableException(
-                    url + " runs a version that is too old for backups. Upgrade it, or stop it and use"
-                            + " 'varve backup create --data DIR'.",
-                    refusal);
-        }
         if (is(refusal, ErrorCode.NOT_ALLOWED)) {
             return new BackupException(
                     url + " refuses this user. Backups need the right monitor and the right to read all keys:"

@@ -80,7 +80,7 @@ public final class NodeSource implements BackupSource {
     /** The other nodes of the cluster by their addresses, once they are needed. */
     private final Map<String, NodeSource> members = new ConcurrentHashMap<>();
 
-    /** True once requests name the root. Older servers refuse that, and a cluster with shards requires it. */
+    /** True once the node has demanded that requests name the root. It has shards then, and needs other remedies. */
     private volatile boolean namesRoot;
 
     /** Null if the reports name no repository. */

@@ -338,9 +338,6 @@ public final class RestoreCommand implements Callable<Integer> {
                 VarveClient client = connect(urls)) {
             KeySource source = keySource(objects, environment, options, bytes);
             KeyReturn.checkAccess(client, rules);
-            if (merge && yes) {
-                KeyMerge.checkSupport(client, rules.prefix());
-            }
             String left = yes ? "Some keys may be back. Repeat the command for the others." : "Nothing was written.";
             try (var _ = new Interruptible(console, left);
                     var _ = LogConfiguration.hideStorageInfo();

@@ -2,10 +2,8 @@ package dev.varve.cli.backup;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
-import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
@@ -37,11 +35,7 @@ final class RestoreEvents {
         try {
             var _ = client.document("POST", target.text(), null, null);
         } catch (VarveException e) {
-            boolean hasNoEvents =
-                    e instanceof RefusedException refusal && refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
-            if (!hasNoEvents) {
-                console.say(WARNING + ErrorMessage.of(e));
-            }
+            console.say(WARNING + ErrorMessage.of(e));
         }
     }
 }

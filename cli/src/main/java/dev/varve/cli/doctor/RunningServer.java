@@ -8,16 +8,11 @@ import dev.varve.cli.Failure;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
-import dev.varve.protocol.BackupOverview;
-import dev.varve.protocol.ClusterStatus;
-import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.ReceivedProblem;
 import dev.varve.protocol.Routes;
-import dev.varve.server.Checkup;
-import dev.varve.storage.io.Environment;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -71,9 +66,6 @@ final class RunningServer {
                 return withMoves(FindingsReport.parse(page.text()), client);
             }
             ReceivedProblem problem = problem(page);
-            if (problem.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
-                return ofOlderServer(client);
-            }
             if (problem.is(ErrorCode.NOT_READY)) {
                 failures.add(notReady(url, problem, client.page(Routes.READYZ)));
                 return null;
@@ -129,17 +121,5 @@ final class RunningServer {
             found.addAll(UnfinishedMove.check(client));
         }
         return new FindingsReport(found, report.nodes(), report.missing());
-    }
-
-    private static FindingsReport ofOlderServer(VarveClient client) {
-        ClusterStatus status = ClusterStatus.parse(ConnectionOptions.page(client, Routes.CLUSTER));
-        // It may lack these routes, too, and the second one needs more rights there.
-        VarveClient.Page damage = client.page(Routes.DAMAGE);
-        VarveClient.Page backups = client.page(Routes.BACKUP_STATUS);
-        return Checkup.ofOlderServer(
-                status,
-                damage.status() == OK ? DamageReport.parse(damage.text()).places() : List.of(),
-                backups.status() == OK ? BackupOverview.parse(backups.text()) : null,
-                Environment.system().wallClock().instant());
     }
 }

@@ -104,7 +104,7 @@ public final class DuCommand implements Callable<Integer> {
         return Reports.fetch(client, target, prefix.length == 0 ? "--monitor --read \"\"" : "--monitor --read PREFIX");
     }
 
-    /** Returns the quotas that cover some of the keys. An older server has none. */
+    /** Returns the quotas that cover some of the keys; none if the server refuses to list them. */
     private static List<QuotaList.Item> quotas(VarveClient client, byte[] prefix) {
         VarveClient.Page page = client.page(Routes.QUOTAS);
         return page.status() != OK

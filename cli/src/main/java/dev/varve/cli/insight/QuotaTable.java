@@ -29,8 +29,7 @@ public final class QuotaTable {
                     Figures.percent(used / (double) quota.maxBytes()),
                     Printable.of(quota.whenFull())));
             if (showsEvictable) {
-                Long evictable = quota.evictableBytes();
-                cells.add(Figures.bytes(quota.counted() && evictable != null ? (double) evictable : Double.NaN));
+                cells.add(Figures.bytes(quota.counted() ? (double) quota.evictableBytes() : Double.NaN));
             }
             cells.addAll(List.of(
                     Figures.count((double) quota.evictedKeys()),

@@ -42,10 +42,6 @@ public final class Reports {
         }
         ReceivedProblem problem =
                 ReceivedProblem.parse(page.status(), page.text().getBytes(UTF_8));
-        if (problem.is(ErrorCode.NO_SUCH_ROUTE)) {
-            throw new Failure("The server is too old for this command. Upgrade it, or give --url of a newer node."
-                    + " 'varve status' shows its main metrics.");
-        }
         if (problem.is(ErrorCode.NOT_ALLOWED)) {
             boolean lacksPrefix = problem.detail().contains("may not read");
             throw new Failure(Printable.line(problem.detail())

@@ -17,7 +17,6 @@ import dev.varve.cli.insight.Reports;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.RequestTarget;
@@ -112,18 +111,8 @@ public final class QuotaCommand implements Callable<Integer> {
         } catch (OutcomeUnknownException e) {
             throw new Failure(Printable.line(ErrorMessage.of(e)) + SEE_LIST, e);
         } catch (RefusedException e) {
-            throw new Failure(explain(e), e);
+            throw new Failure(Printable.line(ErrorMessage.of(e)), e);
         }
-    }
-
-    private static String explain(RefusedException refusal) {
-        String words = Printable.line(ErrorMessage.of(refusal));
-        if (refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
-            return "The server is too old for quotas. Upgrade all nodes to 0.4.0 or later.";
-        }
-        return refusal.code().equals(ErrorCode.MALFORMED_PARAMETER.code()) && words.contains(QueryParameters.WHEN_FULL)
-                ? "The server is too old for " + QuotaList.EVICT_EXPIRING + ". Upgrade all nodes to 0.5.0 or later."
-                : words;
     }
 
     /** Reads the list until it passes a test, or the time is over. Returns the last one. */

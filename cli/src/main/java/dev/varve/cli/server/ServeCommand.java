@@ -452,10 +452,10 @@ public final class ServeCommand implements Callable<Integer> {
      */
     private @Nullable VarveServer start(ServerOptions options, ServiceManager manager, CompletableFuture<Void> stop) {
         if (options.cluster() == null) {
-            return VarveServer.start(options, manager::live, maxKey == null);
+            return VarveServer.start(options, manager::live);
         }
         CompletableFuture<@Nullable VarveServer> started = CompletableFuture.supplyAsync(
-                () -> VarveServer.start(options, manager::live, maxKey == null),
+                () -> VarveServer.start(options, manager::live),
                 Thread.ofPlatform().name("varve-start")::start);
         var _ = stop.thenRun(() -> started.complete(null));
         try {

@@ -18,16 +18,10 @@ final class CopyReport {
 
     private final Map<Integer, List<RecoveryCopy>> planned = new TreeMap<>();
     private final Map<Integer, List<RecoveryCopy>> saved = new TreeMap<>();
-    private boolean isServerOld;
 
     /** Takes the copies from the answer to a recovery or its check. Returns that answer. */
     String read(int shard, boolean confirmed, String answer) {
-        List<RecoveryCopy> copies = RecoveryCopy.parseAll(answer);
-        if (copies == null) {
-            isServerOld = true;
-        } else {
-            (confirmed ? saved : planned).put(shard, copies);
-        }
+        (confirmed ? saved : planned).put(shard, RecoveryCopy.parseAll(answer));
         return answer;
     }
 
@@ -59,9 +53,7 @@ final class CopyReport {
 
     /** Returns a line for each copy that the checks have found impossible. */
     List<String> planWarnings() {
-        return isServerOld
-                ? List.of("Warning: nodes before version 0.6.0 keep no copy of the replicas that a recovery changes.")
-                : warnings(planned(), "cannot keep a");
+        return warnings(planned(), "cannot keep a");
     }
 
     /** Returns the warnings of the last check of one shard. */
@@ -127,6 +119,6 @@ final class CopyReport {
 
     /** Adds the saved copies to a JSON object, or the planned ones for a dry run. */
     String addTo(String json, boolean dryRun) {
-        return isServerOld ? json : RecoveryCopy.addTo(json, dryRun ? planned() : all(saved));
+        return RecoveryCopy.addTo(json, dryRun ? planned() : all(saved));
     }
 }

@@ -181,12 +181,7 @@ final class RecoverAll {
             refusals.remove(id);
             return true;
         } catch (Failure e) {
-            if (is(e, ErrorCode.MISSING_PARAMETER)) {
-                throw new Failure(
-                        "The server is too old for --all. Recover each shard with 'varve shards recover SHARD --from"
-                                + " NODE'. Nothing was changed.",
-                        e);
-            } else if (!is(e, ErrorCode.INVALID_ARGUMENT, ErrorCode.STORE_BLOCKED, ErrorCode.OVERLOADED)) {
+            if (!is(e, ErrorCode.INVALID_ARGUMENT, ErrorCode.STORE_BLOCKED, ErrorCode.OVERLOADED)) {
                 throw e;
             }
             refusals.put(id, String.valueOf(e.getMessage()));

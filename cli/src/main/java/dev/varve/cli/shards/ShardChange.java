@@ -114,9 +114,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
             if (!shards.status().shards().isEmpty()) {
                 throw new Failure("The cluster has shards already. 'varve shards list' shows them.");
             }
-            console.say(
-                    "Warning: a cluster with shards refuses 'varve backup' of versions before 0.4.0. Upgrade it first.");
-            console.say("Warning: this cannot be undone, and versions before 0.4.0 cannot open the data afterwards.");
+            console.say("Warning: this cannot be undone.");
             if (!yes && !console.confirm("Enable shards?")) {
                 throw new Failure("Nothing was changed.");
             }

@@ -1,7 +1,5 @@
 package dev.varve.cli.shards;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
@@ -11,9 +9,7 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.ClusterStatus;
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.QueryParameters;
-import dev.varve.protocol.ReceivedProblem;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.ShardJob;
@@ -41,9 +37,6 @@ public final class ShardClient {
     private static final long PAUSE_MILLIS = 200;
     private static final String SEE_LIST = " 'varve shards list' shows the state.";
     private static final String NOT_SHOWN = "The change was accepted, but the list of shards does not show it";
-    private static final String TOO_OLD = "The server is too old for shards. Upgrade all nodes to 0.4.0 or later.";
-    private static final String TOO_OLD_TO_MERGE =
-            "The server is too old to merge shards. Upgrade all nodes to 0.5.0 or later.";
 
     private final VarveClient client;
     private final Console console;
@@ -87,9 +80,7 @@ public final class ShardClient {
         if (page.status() == OK) {
             return page.text();
         }
-        boolean old = ReceivedProblem.parse(page.status(), page.text().getBytes(UTF_8))
-                .is(ErrorCode.NO_SUCH_ROUTE);
-        throw new Failure(old ? TOO_OLD : Printable.line(ErrorMessage.ofPage(page.text())));
+        throw new Failure(Printable.line(ErrorMessage.ofPage(page.text())));
     }
 
     ShardStatus status() {
@@ -173,13 +164,7 @@ public final class ShardClient {
                 .with(QueryParameters.FROM, from)
                 .with(QueryParameters.EMPTY, isEmpty ? "true" : null)
                 .with(QueryParameters.CONFIRM, confirmed ? "true" : null);
-        try {
-            return ShardRestoreAnswer.parse(copies.read(shard, confirmed, send("POST", target)));
-        } catch (Failure e) {
-            throw TOO_OLD.equals(e.getMessage())
-                    ? new Failure("The server is too old to restore one shard. Upgrade all nodes that run to 0.5.0.", e)
-                    : e;
-        }
+        return ShardRestoreAnswer.parse(copies.read(shard, confirmed, send("POST", target)));
     }
 
     /** Forbids splits inside a prefix, or allows them again. Returns a list that shows it. */
@@ -243,9 +228,7 @@ public final class ShardClient {
         } catch (OutcomeUnknownException e) {
             throw new Failure("It is unknown whether the cluster has accepted the change." + SEE_LIST, e);
         } catch (RefusedException e) {
-            boolean old = e.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
-            String tooOld = target.text().startsWith(Routes.SHARDS_MERGE) ? TOO_OLD_TO_MERGE : TOO_OLD;
-            throw new Failure(old ? tooOld : Printable.line(ErrorMessage.of(e)), e);
+            throw new Failure(Printable.line(ErrorMessage.of(e)), e);
         }
     }
 

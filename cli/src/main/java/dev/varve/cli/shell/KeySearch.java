@@ -11,7 +11,6 @@ import dev.varve.client.EntryJson;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
-import dev.varve.client.RefusedException;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -23,6 +22,7 @@ import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -45,9 +45,6 @@ final class KeySearch implements AutoCloseable {
     private VarveClient client;
 
     private String secret;
-
-    /** False once the server has turned out to be too old for folders. */
-    private volatile boolean hasFolders = true;
 
     /**
      * Makes ready to search, without a request.
@@ -136,15 +133,8 @@ final class KeySearch implements AutoCloseable {
         int whole = encoding == KeyEncoding.UTF8 ? 1 : encoding == KeyEncoding.HEX ? 2 : 4;
         String begin = typed.substring(0, typed.length() / whole * whole);
         byte[] prefix = begin.isEmpty() ? new byte[0] : encoding.decode(begin);
-        if (encoding == KeyEncoding.UTF8 && hasFolders) {
-            try {
-                return askByFolders(prefix);
-            } catch (RefusedException e) {
-                if (!FolderReader.isUnsupported(e)) {
-                    throw e;
-                }
-                hasFolders = false;
-            }
+        if (encoding == KeyEncoding.UTF8) {
+            return askByFolders(prefix);
         }
         List<Proposal> found = new ArrayList<>();
         RangeQuery query = RangeQuery.prefix(prefix).withKeysOnly();
@@ -154,15 +144,12 @@ final class KeySearch implements AutoCloseable {
         return found;
     }
 
-    /** Adds the keys that can be typed in this encoding, and returns how many there were. */
+    /** Adds the keys of a range in hex or base64, and returns how many there were. */
     private int add(RangeQuery query, KeyEncoding encoding, List<Proposal> found) {
         int count = 0;
         try (RangeReader reader = client().entriesWithTypes(query)) {
             for (Listed entry = reader.nextListed(); entry != null; entry = reader.nextListed()) {
-                String key = encoding == KeyEncoding.UTF8 ? text(entry.key()) : encoding.encode(entry.key());
-                if (key != null) {
-                    found.add(new Proposal(key, false));
-                }
+                found.add(new Proposal(Objects.requireNonNull(encoding.encode(entry.key())), false));
                 count++;
             }
         }

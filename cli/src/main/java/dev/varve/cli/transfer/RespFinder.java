@@ -7,7 +7,6 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ReceivedProblem;
 import dev.varve.protocol.RespStatus;
 import dev.varve.protocol.Routes;
@@ -122,9 +121,6 @@ final class RespFinder implements Port.Opener {
         }
         String code = ReceivedProblem.parse(page.status(), page.text().getBytes(UTF_8))
                 .code();
-        if (code.equals(ErrorCode.NO_SUCH_ROUTE.code())) {
-            throw new IOException(node + " is older than version 0.4.0. Upgrade it.");
-        }
         String why = node + " does not tell its Redis port. "
                 + (code.isEmpty() ? "Its status is " + page.status() + "." : ErrorMessage.ofPage(page.text()));
         if (page.status() < SERVER_ERRORS) {

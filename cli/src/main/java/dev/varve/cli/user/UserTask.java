@@ -234,8 +234,7 @@ abstract sealed class UserTask implements Callable<Integer> {
             }
             UserStatus.Usage usage = user.usage();
             if (usage != null && !usage.silent().isEmpty()) {
-                console.println("  uses on " + String.join(", ", usage.silent())
-                        + " are unknown: no answer, or an older version");
+                console.println("  uses on " + String.join(", ", usage.silent()) + " are unknown: no answer");
             }
             if (user.clients() != null) {
                 for (UserStatus.Client client : user.clients()) {

@@ -161,7 +161,6 @@ class NodeSourceTest {
 
     @ParameterizedTest
     @CsvSource({
-        "404, no-such-route, UnavailableException, too old for backups",
         "503, not-leader, UnavailableException, --url must name every node",
         "503, no-leader, UnavailableException, has no leader",
         "502, '', UnavailableException, gateway",

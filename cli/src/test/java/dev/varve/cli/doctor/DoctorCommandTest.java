@@ -126,23 +126,20 @@ class DoctorCommandTest {
     }
 
     @Test
-    void anOlderServerIsCheckedByItsStatusAndItsTextStaysText() {
+    void theNextServerIsAskedAndItsTextStaysText() {
         try (FakeServer stopped = new FakeServer();
-                FakeServer older = new FakeServer()) {
+                FakeServer running = new FakeServer()) {
             stopped.stop();
-            older.clusterPage = """
-                {"cluster":"c1f","node":"n1","leader":null,"term":4,"members":[
-                 {"id":"n1","role":"follower","voter":true,"reachable":true,"commitIndex":8,"appliedIndex":8,"lag":0},
-                 {"id":"n2","role":"follower","voter":true,"reachable":true,"commitIndex":8,"appliedIndex":8,"lag":0,
-                  "version":"0.2.0"},
-                 {"id":"n3","role":"leader","voter":true,"commitIndex":8,"appliedIndex":8,"lag":0,
-                  "trouble":"\\u001b[2J\\u009b2J"}]}
-                """;
-            assertThat(problems("--url", stopped.url() + "," + older.url()))
-                    .containsExactly("unreachable", "no-leader", "silent-node", "different-versions");
+            Finding finding =
+                    new Finding("silent-node", Finding.Severity.ERROR, "n3", "\u001b[2J\u009b2J", "Start it.");
+            running.findingsPage = new FindingsReport(List.of(finding), List.of(), List.of()).toJson();
+
+            assertThat(problems("--url", stopped.url() + "," + running.url()))
+                    .containsExactly("unreachable", "silent-node");
             assertThat(shell.out()).contains("\\u009b2J").doesNotContain("\u009b");
-            shell.run("doctor", "--url", older.url());
-            assertThat(shell.out()).contains("its version is older", "\\x1b[2J").doesNotContain("\u001b");
+
+            shell.run("doctor", "--url", running.url());
+            assertThat(shell.out()).contains("\\x1b[2J").doesNotContain("\u001b");
         }
     }
 

@@ -174,15 +174,6 @@ class InsightCommandsTest {
         assertThat(shell.err()).contains("502", "Bad Gateway").doesNotContainPattern(Scene.CONTROL);
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"top", "slow", "du", "ls --folders"})
-    void anOldServerIsNamedAsTheCause(String command) {
-        server.pages.keySet().retainAll(List.of(Routes.CLUSTER));
-        assertThat(shell.run(command.split(" ", -1))).isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("too old", "Upgrade it");
-        assertThat(shell.out()).isEmpty();
-    }
-
     @Test
     void theWaitOfAFollowerDoesNotReadLikeAnElection() {
         assertThat(SlowStage.words("leader")).isEqualTo("waiting for the leader");

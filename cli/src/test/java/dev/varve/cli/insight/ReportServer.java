@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Serves the reports that a test sets. For any other path it answers as a server of version 0.2.0 does. */
+/** Serves the reports that a test sets. It has no other route. */
 final class ReportServer implements AutoCloseable {
 
     /** The answers by path. */

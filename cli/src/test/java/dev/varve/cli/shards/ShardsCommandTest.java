@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.varve.cli.ExitCode;
-import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Event;
@@ -161,7 +160,7 @@ class ShardsCommandTest {
         assertThat(shell.run("shards", "enable", "--yes", "--replicas=2")).isEqualTo(ExitCode.USAGE);
         shell.typed = "";
         assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "enable")).isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("'varve backup'", "cannot be undone", "[y/N]", "Nothing was changed");
+        assertThat(shell.err()).contains("cannot be undone", "[y/N]", "Nothing was changed");
         assertThat(changes).isEmpty();
 
         changeAnswer = job("enable", "flush", 0, null).toJson();
@@ -850,19 +849,10 @@ class ShardsCommandTest {
     }
 
     @Test
-    void aClusterWithoutShardsAndAnOldServerSaySo() {
+    void aClusterWithoutShardsSaysSo() {
         lists.add(UNSHARDED);
         assertThat(shell.run("shards", "list")).isZero();
         assertThat(shell.out()).startsWith("There are no shards");
-        try (FakeServer old = new FakeServer()) {
-            shell.environment.put("VARVE_URL", old.url());
-            for (String line : List.of("list", "enable --yes", "split m", "move 1 --to d", "keep p")) {
-                assertThat(shell.run(("shards " + line).split(" ", -1)))
-                        .as(line)
-                        .isEqualTo(ExitCode.FAILED);
-                assertThat(shell.err()).as(line).contains("too old for shards");
-            }
-        }
     }
 
     @Test

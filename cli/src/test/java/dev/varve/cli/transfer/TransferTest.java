@@ -166,7 +166,9 @@ class TransferTest {
         Map<String, byte[]> files = files(600);
         Path in = tree(files);
         server.stopAtPut = 300;
-        assertThat(varve("import", in.toString(), "--wait", "1ms")).isEqualTo(ExitCode.FAILED);
+        // One batch at a time, since the stop could otherwise cut off the answers to all stored ones.
+        assertThat(varve("import", in.toString(), "--wait", "1ms", "--parallel=1"))
+                .isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("run the same command again");
         int acknowledged = server.entries.size();
         server.restart();

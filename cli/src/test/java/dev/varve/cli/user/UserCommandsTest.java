@@ -227,7 +227,7 @@ class UserCommandsTest {
               secret a, created 2030-01-01T00:00:00Z, last used 2030-05-01T00:00:00Z
               secret b, created 2030-01-01T00:00:00Z, no use known since 2030-03-01T00:00:00Z
               secret c, created 2030-04-01T00:00:00Z, expires 2030-09-01T00:00:00Z, no use known
-              uses on n3 are unknown: no answer, or an older version
+              uses on n3 are unknown: no answer
             """);
         assertThat(varve("user", "list")).contains("no rights; a secret expires 2030-09-01T00:00:00Z");
     }

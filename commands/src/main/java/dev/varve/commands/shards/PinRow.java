@@ -6,7 +6,7 @@ import java.util.Arrays;
 /** The key of the root's row that protects a boundary from the balancer's merges: {@code docs/formats/catalogue.md}. */
 public final class PinRow {
 
-    /** The first byte of the keys of these rows. Versions before 0.5.0 ignore them. */
+    /** The first byte of the keys of these rows. */
     public static final byte KIND = 37;
 
     private PinRow() {}

@@ -139,7 +139,7 @@ export interface Damage {
 
 export interface Repository {
   name: string;
-  /** Null for the reports of commands of 0.3.0. */
+  /** Null if the reports name no repository. */
   repository: { location: string; host: string } | null;
   backup: string | null;
   archive: string | null;

@@ -15,7 +15,7 @@ export const reach = (repository) => repository.periods.at(-1)?.to;
 export const byReach = (repositories) =>
   repositories.filter(reach).sort((a, b) => Date.parse(String(reach(b))) - Date.parse(String(reach(a))));
 
-/** The word for a repository in a command. Commands of 0.3.0 report none. @param {Repository} [repository] */
+/** The word for a repository in a command. @param {Repository} [repository] */
 export const locationOf = (repository) => repository?.repository?.location.replace(/^(?=[-@])/, './') ?? 'REPOSITORY';
 
 /** Says how a command reaches the directory or the bucket. @param {Repository} repository */

@@ -168,9 +168,6 @@ public final class CommandRouter {
         /** Forwards the command to the leader. If this throws, nothing was sent. */
         void forward(String leader, Command command, int timeoutMillis, Arrival arrival);
 
-        /** Returns whether a node is new enough for {@link #askForProgress}. */
-        boolean reportsProgress(String leader);
-
         /**
          * Asks the leader about forwarded commands.
          *

@@ -6,11 +6,9 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.WaitObserver;
 import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Result;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.transport.CallHandler;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Allocator;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -23,7 +21,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
-import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,7 +45,6 @@ public final class ForwardedCommands {
     private final LongSupplier applied;
     private final ReadRounds.Delay delay;
     private final EncodedOperation.Decoder decoder;
-    private final ToIntFunction<String> resultBytesMax;
 
     @GuardedBy("this")
     private final Deque<Received> waiting = new ArrayDeque<>();
@@ -128,39 +124,13 @@ public final class ForwardedCommands {
             if (known != null) {
                 advancing.remove(known, this);
             }
-            reply.answer(CommandCodec.write(receivable(outcome), command));
-        }
-
-        /** A node that learns of results that it can never receive would reserve memory and try again for ever. */
-        private Outcome receivable(Outcome outcome) {
-            if (!(outcome instanceof Outcome.Committed committed)
-                    || committed.results().isEmpty()) {
-                return outcome;
-            }
-            Result first = committed.results().getFirst();
-            if (first.failure() != Result.Failure.RESULTS_TOO_LARGE
-                    || first.number() <= resultBytesMax.applyAsInt(from)) {
-                return outcome;
-            }
-            return new Outcome.Failed(new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the reply has " + first.number() + " bytes, but node '" + from + "' takes at most "
-                            + resultBytesMax.applyAsInt(from) + " (--max-batch-bytes) until it runs 0.4.0; nothing"
-                            + " was written"));
+            reply.answer(CommandCodec.write(outcome, command));
         }
     }
 
-    /**
-     * @param applied returns the last revision that this node has applied
-     * @param resultBytesMax returns how many bytes of results a node can receive in one answer
-     */
+    /** @param applied returns the last revision that this node has applied */
     public ForwardedCommands(
-            LeaderSequencer decisions,
-            LongSupplier applied,
-            ReadRounds.Delay delay,
-            EncodedOperation.Decoder decoder,
-            ToIntFunction<String> resultBytesMax) {
-        this.resultBytesMax = resultBytesMax;
+            LeaderSequencer decisions, LongSupplier applied, ReadRounds.Delay delay, EncodedOperation.Decoder decoder) {
         this.decoder = decoder;
         this.decisions = decisions;
         this.applied = applied;
@@ -264,9 +234,6 @@ public final class ForwardedCommands {
 
     private void decide(Received received) {
         Command command = received.command;
-        if (!command.operations().isEmpty()) {
-            command = command.returningAtMost(resultBytesMax.applyAsInt(received.from));
-        }
         floors.accept(received.floor);
         decisions.decide(command.by(command.sender().unchecked(), received), received.firstDeadlineNanos, received);
     }

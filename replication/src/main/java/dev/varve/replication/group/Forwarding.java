@@ -66,10 +66,9 @@ public abstract class Forwarding implements CommandRouter.Ways {
                 return;
             }
             StoreException refusal = thrown == null ? null : Tasks.reason(thrown);
-            if (refusal == null || refusal.kind() == StoreException.Kind.UNSUPPORTED_VERSION) {
+            if (refusal == null) {
                 try {
-                    long limit =
-                            refusal == null ? 2L * StoreOptions.VALUE_BYTES_BOUND + FORWARD_MARGIN_BYTES : bytesMax;
+                    long limit = 2L * StoreOptions.VALUE_BYTES_BOUND + FORWARD_MARGIN_BYTES;
                     send(to, awaited, (int) Math.max(1, turn.deadline.leftMillis()), limit, arrival, turn::end);
                     turn.sent(); // The transport has charged the message.
                     return;
@@ -95,7 +94,7 @@ public abstract class Forwarding implements CommandRouter.Ways {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the write has " + body.sizeBytes() + " bytes as a message to the leader, the limit is " + limit
-                            + "; raise --max-batch-bytes, or upgrade all nodes");
+                            + "; raise --max-batch-bytes");
         }
         transport.call(to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
             @Override

@@ -117,7 +117,7 @@ public final class ForwardingTurns {
             this.deadline = peers.in(timeoutMillis);
         }
 
-        /** The result completes on a worker. It fails with {@code UNSUPPORTED_VERSION} if the leader has no turns. */
+        /** The result completes on a worker. */
         CompletableFuture<Empty> begin(Tenant tenant, long bytes, boolean ofCluster) {
             long marginMillis = Math.min(MARGIN_MILLIS, deadline.leftMillis() / 2);
             return peers.start(Tenant.SYSTEM, () -> {
@@ -162,7 +162,7 @@ public final class ForwardingTurns {
 
     /**
      * Submits a large command in a turn of the whole cluster. Shards work without the root, so the command goes ahead
-     * if the root's leader is lost or too old.
+     * if the root's leader is lost.
      *
      * @param submit receives the callback for the command
      */

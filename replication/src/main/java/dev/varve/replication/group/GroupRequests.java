@@ -33,11 +33,9 @@ import dev.varve.storage.WriteCallback;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.io.Environment;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -62,7 +60,6 @@ public final class GroupRequests {
     private final Environment environment;
     private final long readMillis;
     private final Supplier<@Nullable String> leader;
-    private final Function<String, OptionalInt> newestMessage;
     private final RaftProposer.Admission admission;
     private final RaftProposer.Watch watch;
     private final WriteSequencer sequencer;
@@ -87,7 +84,6 @@ public final class GroupRequests {
      *
      * @param readMillis the time after which a round of reads is repeated, and the deadlines of its reads are checked
      * @param leader returns the leader's name, or null if it is unknown
-     * @param newestMessage returns the highest number of a message that a node answers, if the node has reported it
      * @param admission decides whether there is space for a write
      * @param watch observes how long entries take
      * @param users returns the users of the root, whose rights the leader checks
@@ -103,7 +99,6 @@ public final class GroupRequests {
             Environment environment,
             long readMillis,
             Supplier<@Nullable String> leader,
-            Function<String, OptionalInt> newestMessage,
             RaftProposer.Admission admission,
             RaftProposer.Watch watch,
             Supplier<Users> users,
@@ -116,7 +111,6 @@ public final class GroupRequests {
         this.environment = environment;
         this.readMillis = readMillis;
         this.leader = leader;
-        this.newestMessage = newestMessage;
         this.admission = admission;
         this.watch = watch;
         this.overdue = OverdueKeys.ofMember(store);
@@ -139,13 +133,7 @@ public final class GroupRequests {
         sequencer.expiry().start();
         sequencer.sweeper().start();
         transport.handle(MessageIds.TIME, TimeRounds.CALL.handledBy(_ -> time.log()));
-        int requestBytes = state.limits().writeBytesMax();
-        this.forwarded = new ForwardedCommands(
-                decisions,
-                usersRevision,
-                transport::schedule,
-                decoder,
-                node -> knowsLongWrites(node) ? Integer.MAX_VALUE : requestBytes);
+        this.forwarded = new ForwardedCommands(decisions, usersRevision, transport::schedule, decoder);
         forwarded.onLargeArrival(turns::arrived);
         transport.limitApart(MessageIds.FORWARD);
         transport.handle(MessageIds.FORWARD, forwarded::asked);
@@ -181,11 +169,6 @@ public final class GroupRequests {
     /** Returns whether the commands of this node should go to its own sequencer. */
     public boolean leadsHere() {
         return decides() && !replica.waitsForSpace();
-    }
-
-    /** Returns whether a node is new enough for questions about progress, and for answers of any size. */
-    private boolean knowsLongWrites(String node) {
-        return newestMessage.apply(node).orElse(0) >= MessageIds.PROGRESS;
     }
 
     private static PreparedWrite refuse(
@@ -229,11 +212,6 @@ public final class GroupRequests {
         @Override
         public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
             decisions.decide(command, deadlineNanos, callback);
-        }
-
-        @Override
-        public boolean reportsProgress(String node) {
-            return knowsLongWrites(node);
         }
     }
 

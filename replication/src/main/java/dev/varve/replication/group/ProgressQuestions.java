@@ -64,12 +64,10 @@ final class ProgressQuestions {
         } finally {
             router.lock.unlock();
         }
-        if (leader != null && !slow.isEmpty() && ways.reportsProgress(leader)) {
+        if (leader != null && !slow.isEmpty()) {
             ways.askForProgress(leader, question, ageMillis -> progressed(links, ageMillis, now));
-        } else { // A script on an older leader may be running until its time limit.
-            IntStream ageMillis = slow.stream()
-                    .mapToInt(routed -> now - routed.forwardedNanos < routed.scriptNanos() ? 0 : ProgressCodec.NEVER);
-            progressed(links, ageMillis.toArray(), now);
+        } else {
+            progressed(List.of(), new int[0], now);
         }
     }
 

@@ -145,15 +145,7 @@ final class RoutedCommand implements Consumer<Outcome> {
         if (command.has(EncodedOperation::isRepeatedUntilKnown)) {
             nanos = Math.min(nanos, REPETITION_NANOS);
         }
-        long scriptNanos = scriptNanos();
-        if (scriptNanos > 0 && !router.ways.reportsProgress(String.valueOf(target))) {
-            nanos += scriptNanos;
-        }
         return Math.clamp(TimeUnit.NANOSECONDS.toMillis(nanos), 1, Integer.MAX_VALUE);
-    }
-
-    long scriptNanos() {
-        return EncodedOperation.extraNanosOf(command.operations());
     }
 
     boolean isLong(long now) {

@@ -19,15 +19,13 @@ import org.jspecify.annotations.Nullable;
  * @param decoder reads the operations of higher modules that other nodes forward
  * @param observer learns of elections and of deletes of ranges
  * @param limits the limits for values; null for those of the store's options
- * @param longKeyRefusal returns why keys above 4 KiB cannot be stored now, or null; called on any thread
  */
 public record NodeProfile(
         int maxLevel,
         Supplier<List<Certificate>> certificates,
         EncodedOperation.Decoder decoder,
         NodeObserver observer,
-        @Nullable ValueLimits limits,
-        Supplier<@Nullable String> longKeyRefusal) {
+        @Nullable ValueLimits limits) {
 
     /** No limit of the level, and no certificate. */
     public static final NodeProfile DEFAULT =
@@ -47,14 +45,14 @@ public record NodeProfile(
 
     /** Creates a profile without an observer. */
     public NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates, EncodedOperation.Decoder decoder) {
-        this(maxLevel, certificates, decoder, NodeObserver.NONE, null, () -> null);
+        this(maxLevel, certificates, decoder, NodeObserver.NONE, null);
     }
 
     /** Gives the limits for values to a store that was just opened, and to its node. */
     public void defineLimits(Store store) {
         if (limits != null) {
             NodeLimits.of(store).define(limits);
-            store.writer().limitValues(limits.valueBytesMax(), limits.stringBytesMax(), longKeyRefusal);
+            store.writer().limitValues(limits.valueBytesMax(), limits.stringBytesMax());
         }
     }
 

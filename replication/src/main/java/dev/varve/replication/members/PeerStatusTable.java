@@ -171,7 +171,7 @@ public final class PeerStatusTable {
                     in.i64Or(UNKNOWN),
                     in.i64Or(UNKNOWN),
                     in.textOr(""),
-                    in.i32Or(MessageIds.NEWEST_UNREPORTED),
+                    in.i32Or(0),
                     in.u8Or(0) != 0,
                     certificates(in),
                     in.i64Or(UNKNOWN));
@@ -316,19 +316,6 @@ public final class PeerStatusTable {
                     gone.put(node, trouble.isEmpty() ? "it does not answer" : trouble);
                 });
         return gone;
-    }
-
-    /** Returns the version that each member has last reported, or an empty text, by the name of its node. */
-    public Map<String, String> builds(RaftConfiguration members) {
-        Map<String, String> builds = new TreeMap<>();
-        Stream.concat(members.voters().stream(), members.learners().stream())
-                .map(MessageIds::node)
-                .forEach(node -> {
-                    PeerStatus status = status(node);
-                    boolean isOwn = node.equals(transport.identity().node());
-                    builds.put(node, isOwn ? ClusterView.BUILD : status == null ? "" : status.build());
-                });
-        return builds;
     }
 
     /** Returns the address of the HTTP port of another node; empty if unknown. */
@@ -503,7 +490,7 @@ public final class PeerStatusTable {
         if (last == null || !isRecent(last) || last.status().role() != MemberStatus.Role.LEADER) {
             return OptionalLong.empty();
         }
-        // A new leader does not know yet what is committed. Older versions report only the commit index.
+        // A new leader does not know yet what is committed.
         return OptionalLong.of(Math.max(last.status().lastIndex(), last.status().commitIndex()));
     }
 

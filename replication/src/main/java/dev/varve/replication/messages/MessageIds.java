@@ -149,23 +149,14 @@ public final class MessageIds {
     /** Makes a replica keep such revisions for a watch that is behind. */
     public static final int FEED_HOLD = 124;
 
-    /**
-     * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
-     * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
-     */
+    /** The highest number that a node answers, which it reports in its status. */
     public static final int NEWEST = FEED_HOLD;
-
-    /** The highest number that nodes answer that do not report one. */
-    public static final int NEWEST_UNREPORTED = RELEASE;
 
     private MessageIds() {}
 
-    /**
-     * Returns whether a message may be sent to a node whatever {@link #NEWEST} it reports. {@link #TIME} and the first
-     * messages of shards are sent only at a level at which each node knows them.
-     */
+    /** Returns whether nodes of 0.6.0 answer a message. It may then be sent whatever {@link #NEWEST} a node reports. */
     public static boolean isKnownToAll(int message) {
-        return message <= NEWEST_UNREPORTED || message == TIME || (message >= SHARD_STATUS && message <= SHARD_COMPARE);
+        return message <= FEED_HOLD;
     }
 
     /** Returns whether a message for shard 0 travels on the root's connection. Later ones address the node itself. */

@@ -114,10 +114,7 @@ final class OperationCodec {
         return operations;
     }
 
-    /**
-     * Writes what a transaction's sender wants of its results. This ends the message, so older nodes ignore it, and
-     * return all values.
-     */
+    /** Writes what a transaction's sender wants of its results. */
     static void writeWishes(BodyWriter out, Command command) {
         BitSet withoutValue = new BitSet();
         List<Operation> operations = command.operations();

@@ -339,11 +339,6 @@ final class ClusterMembers {
                         + (replica.waitsForSpace() ? ". Its disk is full; free some space there" : "");
     }
 
-    /** See {@link ServedStore#memberVersions}. */
-    Map<String, String> versions() {
-        return statuses.builds(known.members());
-    }
-
     /** Returns the members and their status. */
     ClusterView view(ClusterView.CatchUp catchUp) {
         String leads = peers.leader();

@@ -30,7 +30,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -243,8 +242,7 @@ public final class ClusterNode implements ServedStore {
                 environment.ticker(),
                 environment.allocator());
         addresses.keepFresh(coldReads, transport::schedule);
-        CursorQuestions questions =
-                new CursorQuestions(host.peers(), () -> peers().configuration(), () -> peers().statuses());
+        CursorQuestions questions = new CursorQuestions(host.peers(), () -> peers().configuration());
         ScanCursors cursors = new ScanCursors(store.nodeId(), environment, questions);
         CursorQuestions.answer(transport, cursors);
         port = new Port(transport, cursors);
@@ -362,11 +360,6 @@ public final class ClusterNode implements ServedStore {
     @Override
     public boolean isCatchingUp() {
         return replica.members().isCatchingUp(host::knowsLeader) || host.isCatchingUp();
-    }
-
-    @Override
-    public Map<String, String> memberVersions() {
-        return replica.members().versions();
     }
 
     @Override

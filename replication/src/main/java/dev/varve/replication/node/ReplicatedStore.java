@@ -20,7 +20,6 @@ import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberRegister;
-import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
@@ -49,7 +48,6 @@ import dev.varve.storage.log.LogState;
 import dev.varve.storage.maintenance.StateSizes;
 import java.io.IOException;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -185,8 +183,6 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 environment,
                 2L * options.roundMillis(),
                 peers::leader,
-                // Also nodes without a replica forward to a shard. All nodes of a sharded cluster know its messages.
-                shard == 0 ? peers.statuses()::newestMessage : peer -> OptionalInt.of(MessageIds.SHARD_USERS),
                 peers.space(),
                 catchUpRate,
                 role.users(),

@@ -39,14 +39,6 @@ public final class RootMembers {
                         .toList();
     }
 
-    /** Returns whether a node is known to answer a message. Its last report counts, also if it is silent now. */
-    public boolean answers(String name, int message) {
-        RootReplica replica = root.get();
-        return name.equals(node)
-                || (replica != null
-                        && replica.peers().statuses().newestMessage(name).orElse(0) >= message);
-    }
-
     /** Returns whether only an operator may promote a learner. May wait for the disk. */
     public boolean staysLearner(String name) {
         RootReplica replica = root.get();

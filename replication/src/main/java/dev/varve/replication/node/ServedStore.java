@@ -9,7 +9,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -91,14 +90,6 @@ public interface ServedStore extends AutoCloseable {
     /** Returns false if this node knows that it is no member of its cluster, as after its removal. */
     default boolean isMember() {
         return true;
-    }
-
-    /**
-     * Returns the version of each voter and learner, by its name. It is empty for a member that has reported none since
-     * this node started. The map is empty if this node knows no members.
-     */
-    default Map<String, String> memberVersions() {
-        return Map.of();
     }
 
     /** Returns the members of the cluster and their status. */

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * @param unappliedChildren the children of the splits in the rest of its log, and one that it has yet to link
  * @param frozenTerm the term of the target's leader that has frozen it for a merge; 0 if it is not frozen at
  *     the end of its log
- * @param last its descriptor at the end of its log. Nodes before 0.6.0 report the applied one
+ * @param last its descriptor at the end of its log
  * @param splitMicros the cluster time of its last unapplied split, or else of its last entry
  */
 public record Survivor(
@@ -158,7 +158,7 @@ public record Survivor(
                 .longBytes(descriptor.encode())
                 .i32(unappliedChildren.size());
         unappliedChildren.forEach(out::i32);
-        if (!last.equals(descriptor)) { // Older nodes ignore these fields.
+        if (!last.equals(descriptor)) {
             return out.i64(frozenTerm).longBytes(last.encode()).i64(splitMicros).bytes();
         }
         return (frozenTerm == 0 ? out : out.i64(frozenTerm)).bytes(); // Only from level 9 on.

@@ -11,8 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Neither time depends on the election timeout, which may differ between nodes.
  *
- * <p>The lease assumes that the clocks of the nodes run at the same speed. A voter of version 0.4 or older withholds
- * only its pre-vote. With such a voter, a vote request that arrives late can break the lease. Thread-safe.
+ * <p>The lease assumes that the clocks of the nodes run at the same speed. Thread-safe.
  */
 final class ReadLease {
 

@@ -1,7 +1,6 @@
 package dev.varve.replication.scans;
 
 import dev.varve.commands.sharing.Tenant;
-import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
@@ -32,17 +31,12 @@ public final class CursorQuestions implements ScanCursors.Others {
     /** A member that does not answer in this time has probably died, and its cursors with it. */
     private static final long ANSWER_MILLIS = 2000;
 
-    /** Pause before another attempt while a member has not reported yet which messages it answers. */
-    private static final long PAUSE_MILLIS = 20;
-
     private final Peers peers;
     private final Supplier<RaftConfiguration> members;
-    private final Supplier<PeerStatusTable> statuses;
 
-    public CursorQuestions(Peers peers, Supplier<RaftConfiguration> members, Supplier<PeerStatusTable> statuses) {
+    public CursorQuestions(Peers peers, Supplier<RaftConfiguration> members) {
         this.peers = peers;
         this.members = members;
-        this.statuses = statuses;
     }
 
     /** Answers the questions of other members from now on. */
@@ -67,12 +61,7 @@ public final class CursorQuestions implements ScanCursors.Others {
             return;
         }
         Deadline deadline = peers.at(deadlineNanos).atMost(ANSWER_MILLIS);
-        var _ = peers.start(Tenant.user(user), () -> {
-                    while (statuses.get().newestMessage(node).isEmpty() && !deadline.hasPassed()) {
-                        deadline.sleep(PAUSE_MILLIS);
-                    }
-                    return peers.call(node, 0, CALL, new Question(cursor, user), deadline);
-                })
+        var _ = peers.start(Tenant.user(user), () -> peers.call(node, 0, CALL, new Question(cursor, user), deadline))
                 .whenComplete((key, failure) -> callback.accept(failure == null ? key.orElse(null) : null));
     }
 }

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * behind it.
  *
  * <p>Only a forwarded write waits for a moment, and the connection with it. Its sender cannot repeat it once a later
- * write of the same key has passed, and a node of 0.5.0 never repeats it. Confined to its event loop.
+ * write of the same key has passed. Confined to its event loop.
  */
 final class FrameDecoder extends ByteToMessageDecoder {
 

@@ -56,8 +56,6 @@ class CommandRouterTest {
     private final List<@Nullable RequestId> namesHere = new ArrayList<>();
     private final List<Integer> timeouts = new ArrayList<>();
 
-    private boolean leaderIsOld;
-
     /** The leader's answer for each command about which it is asked. */
     private int ageMillis = ProgressCodec.NEVER;
 
@@ -103,11 +101,6 @@ class CommandRouterTest {
             names.add(command.request());
             arrivals.add(arrival);
             timeouts.add(timeoutMillis);
-        }
-
-        @Override
-        public boolean reportsProgress(String to) {
-            return !leaderIsOld;
         }
 
         @Override
@@ -705,20 +698,6 @@ class CommandRouterTest {
         ageMillis = ProgressCodec.NEVER;
         passSeconds(10);
         assertThat(told).containsExactly("hot NO_LEADER");
-    }
-
-    @Test
-    void anOldLeaderIsNotAskedAndItsScriptsGetTheirTimeLimit() {
-        leader = "n1";
-        leaderIsOld = true;
-        Patient script = submitPatiently("script", Commands.transact(100, new Script("s", 3 * DEADLINE)));
-        Patient plain = submitPatiently("plain");
-        passSeconds(60);
-
-        assertThat(asked).isEmpty();
-        assertThat(timeouts).containsExactly(40_000, 10_000);
-        assertThat(script.advancedNanos).isEqualTo(TimeUnit.SECONDS.toNanos(29));
-        assertThat(plain.advancedNanos).isZero();
     }
 
     @Test

@@ -39,8 +39,6 @@ class ForwardedCommandsTest {
 
     private static final byte[] KEY = {'k'};
 
-    private static final int RESULT_BYTES_MAX = 50;
-
     private final AtomicLong nanos = new AtomicLong();
     private final Store store = Store.open(
             InProcessCluster.DATA,
@@ -66,12 +64,8 @@ class ForwardedCommandsTest {
                     new ByteRate(nanos::get, 1 << 20)),
             nanos::get);
 
-    private final ForwardedCommands forwarded = new ForwardedCommands(
-            decisions,
-            store::revision,
-            (task, millis) -> {},
-            bytes -> bytes.length == 0 ? new Work() : new Reply(bytes[0]),
-            node -> RESULT_BYTES_MAX);
+    private final ForwardedCommands forwarded =
+            new ForwardedCommands(decisions, store::revision, (task, millis) -> {}, _ -> new Work());
 
     private final List<String> told = new ArrayList<>();
 
@@ -100,25 +94,6 @@ class ForwardedCommandsTest {
         @Override
         public byte[] encode() {
             return new byte[0];
-        }
-    }
-
-    private record Reply(int length) implements EncodedOperation {
-
-        @Override
-        public List<byte[]> keys() {
-            return List.of(KEY);
-        }
-
-        @Override
-        public Result apply(KeyView view) {
-            view.put(KEY, KEY, 0);
-            return new Result(null, 0, new byte[length]);
-        }
-
-        @Override
-        public byte[] encode() {
-            return new byte[] {(byte) length};
         }
     }
 
@@ -160,23 +135,6 @@ class ForwardedCommandsTest {
                 throw new AssertionError(why);
             }
         };
-    }
-
-    @Test
-    void resultsThatAnOlderNodeCannotReceiveFailTheCommand() {
-        decisions.begin(1, () -> {});
-        forward(1, Commands.transact(100, new Reply(RESULT_BYTES_MAX + 1)));
-        forward(2, Commands.transact(10, new Reply(RESULT_BYTES_MAX + 1)));
-        forward(3, Commands.transact(100, new Reply(RESULT_BYTES_MAX)));
-        while (!pool.isEmpty() || !proposed.isEmpty()) {
-            if (pool.isEmpty()) {
-                proposed.removeFirst().applied(1);
-            } else {
-                pool.removeFirst().run();
-            }
-        }
-
-        assertThat(told).containsExactly("1 TOO_LARGE", "2 TOO_LARGE", "3 done");
     }
 
     @Test

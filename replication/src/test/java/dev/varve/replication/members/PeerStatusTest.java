@@ -64,7 +64,7 @@ class PeerStatusTest {
                         PeerStatus.UNKNOWN,
                         PeerStatus.UNKNOWN,
                         "",
-                        83,
+                        0,
                         false,
                         List.of(),
                         PeerStatus.UNKNOWN));

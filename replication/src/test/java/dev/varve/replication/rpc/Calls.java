@@ -7,27 +7,20 @@ import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Gives a test the {@link Peers} of a bare transport, in a cluster that node a leads. */
 public final class Calls implements Directory {
 
     private final RaftTransport transport;
-    private final Function<String, OptionalInt> newestMessage;
 
-    private Calls(RaftTransport transport, Function<String, OptionalInt> newestMessage) {
+    private Calls(RaftTransport transport) {
         this.transport = transport;
-        this.newestMessage = newestMessage;
     }
 
     /** All nodes have the present version. */
     public static Peers of(RaftTransport transport) {
-        return of(transport, _ -> OptionalInt.of(MessageIds.NEWEST));
-    }
-
-    public static Peers of(RaftTransport transport, Function<String, OptionalInt> newestMessage) {
-        Calls directory = new Calls(transport, newestMessage);
+        Calls directory = new Calls(transport);
         return new Peers(directory, Ticker.system(), new Tasks(directory.node(), Runnable::run));
     }
 
@@ -56,7 +49,7 @@ public final class Calls implements Directory {
 
     @Override
     public OptionalInt newestMessage(String node) {
-        return newestMessage.apply(node);
+        return OptionalInt.of(MessageIds.NEWEST);
     }
 
     @Override

@@ -314,17 +314,15 @@ class PeersTest {
 
     @Test
     void aNodeGetsNoMessageThatItMayNotKnow() {
-        holds("b");
-        newest.put("b", MessageIds.PROGRESS);
         newest.remove("c");
+        Rpc<String, String> later = Rpc.of(MessageIds.NEWEST + 1, TEXT, TEXT.orFailure());
 
-        Peers.Answers<String> all = peers.all(List.of("b", "c"), SHARD, READ, "x", late());
+        Peers.Answers<String> all = peers.all(List.of("b", "c"), SHARD, later, "x", late());
 
         assertThat(all.values()).isEmpty();
         assertThat(all.failures().values())
                 .extracting(failure -> Tasks.reason(failure).kind())
                 .containsExactly(Kind.UNSUPPORTED_VERSION, Kind.NO_LEADER);
-        assertThat(held).isEmpty();
     }
 
     @Test

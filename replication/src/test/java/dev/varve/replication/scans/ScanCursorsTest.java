@@ -3,23 +3,15 @@ package dev.varve.replication.scans;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.replication.members.PeerStatusTable;
-import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.rpc.Calls;
-import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Peers;
-import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -106,70 +98,23 @@ class ScanCursorsTest {
         assertThat(find(restarted, old)).isNull();
     }
 
-    /** Node a asks b for a cursor that b gave. Returns what a finds. */
-    private static byte @Nullable [] ask(int newestMessage, AtomicInteger questions) throws Exception {
-        ScanCursors given = new ScanCursors("b:1", Environment.system(), NOBODY);
-        RaftConfiguration members = new RaftConfiguration(List.of("a:1"), List.of(), List.of("b:1"), List.of());
-        PeerStatusTable.PeerStatus status = new PeerStatusTable.PeerStatus(
-                "b:1",
-                "",
-                MemberStatus.Role.FOLLOWER,
-                0,
-                0,
-                false,
-                "",
-                0,
-                0,
-                0,
-                0,
-                0,
-                "",
-                newestMessage,
-                false,
-                List.of(),
-                PeerStatusTable.PeerStatus.UNKNOWN);
-        try (Peers network = new Peers()) {
-            RaftTransport a = network.start("a");
-            RaftTransport b = network.start("b");
-            PeerStatusTable statuses = new PeerStatusTable(
-                    a, Set.of("b"), (node, member, address) -> {}, "", Ticker.system(), () -> status);
-            CursorQuestions.answer(b, given);
-            CallHandler answer = Peers.handler(b, MessageIds.CURSOR);
-            b.handle(MessageIds.CURSOR, (from, body, reply) -> {
-                questions.incrementAndGet();
-                answer.handle(from, body, reply);
-            });
-            var _ = new PeerStatusTable(b, Set.of(), (node, member, address) -> {}, "", Ticker.system(), () -> status);
-
-            CursorQuestions others =
-                    new CursorQuestions(Calls.of(a, statuses::newestMessage), () -> members, () -> statuses);
-            ScanCursors asking = new ScanCursors("a:1", Environment.system(), others);
-            CompletableFuture<byte @Nullable []> found = new CompletableFuture<>();
-            asking.find(
-                    "app",
-                    given.advance("app", 0, KEY),
-                    System.nanoTime() + TimeUnit.SECONDS.toNanos(30),
-                    found::complete);
-            statuses.start(); // Only now b reports what it answers.
-            try {
-                return found.get(30, TimeUnit.SECONDS);
-            } finally {
-                statuses.close();
-            }
-        }
-    }
-
     @Test
     void theNodeThatGaveACursorIsAsked() throws Exception {
-        AtomicInteger questions = new AtomicInteger();
-        assertThat(ask(MessageIds.CURSOR, questions)).isEqualTo(KEY);
-        assertThat(questions).hasValue(1);
-    }
+        ScanCursors given = new ScanCursors("b:1", Environment.system(), NOBODY);
+        RaftConfiguration members = new RaftConfiguration(List.of("a:1"), List.of(), List.of("b:1"), List.of());
+        try (Peers network = new Peers()) {
+            CursorQuestions.answer(network.start("b"), given);
+            CursorQuestions others = new CursorQuestions(Calls.of(network.start("a")), () -> members);
+            CompletableFuture<byte @Nullable []> found = new CompletableFuture<>();
 
-    @Test
-    void aNodeThatDoesNotKnowTheQuestionIsNotAsked() throws Exception {
-        AtomicInteger questions = new AtomicInteger();
-        assertThat(ask(MessageIds.NEWEST_UNREPORTED, questions)).isNull();
-        assertThat(questions).hasValue(0);
+            new ScanCursors("a:1", Environment.system(), others)
+                    .find(
+                            "app",
+                            given.advance("app", 0, KEY),
+                            System.nanoTime() + TimeUnit.SECONDS.toNanos(30),
+                            found::complete);
+
+            assertThat(found.get(30, TimeUnit.SECONDS)).isEqualTo(KEY);
+        }
     }
 }

@@ -208,11 +208,6 @@ class ShardTransportTest {
         public void decide(Command command, long deadlineNanos, Consumer<dev.varve.commands.Outcome> callback) {
             throw new AssertionError("a does not lead");
         }
-
-        @Override
-        public boolean reportsProgress(String leader) {
-            return false;
-        }
     }
 
     @Test

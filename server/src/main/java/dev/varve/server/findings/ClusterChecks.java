@@ -13,10 +13,9 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.Collectors;
 
-/** Checks the cluster as one node sees it. That includes nodes of older versions, which make no findings. */
+/** Checks the cluster as one node sees it. */
 public final class ClusterChecks {
 
     /** The limit of the alarm for Prometheus. */
@@ -156,7 +155,7 @@ public final class ClusterChecks {
 
     private static List<Finding> versions(List<Member> members) {
         List<Member> running = members.stream().filter(Member::reachable).toList();
-        if (running.stream().map(ClusterChecks::version).distinct().count() <= 1) {
+        if (running.stream().map(Member::version).distinct().count() <= 1) {
             return List.of();
         }
         return List.of(new Finding(
@@ -165,15 +164,11 @@ public final class ClusterChecks {
                 null,
                 "The nodes run different versions: "
                         + running.stream()
-                                .map(member -> member.name() + " " + version(member))
+                                .map(member -> member.name() + " " + member.version())
                                 .collect(Collectors.joining(", "))
                         + ".",
                 "Finish the upgrade: restart the older nodes in the new version, one by one. Until then, new features"
                         + " may be refused."));
-    }
-
-    private static String version(Member member) {
-        return Objects.requireNonNullElse(member.version(), "0.1.0"); // Only the first version reports none.
     }
 
     /** Checks when a certificate expires. */

@@ -206,7 +206,7 @@ public final class Findings {
     private CompletableFuture<FindingsReport> withOthers(Caller caller, FindingsReport own) {
         Instant asked = clock.instant();
         CompletableFuture<List<Finding>> ofShards = checkShards(caller);
-        CompletionStage<BackupOverview> progress = backups.overviewOfAll(admin.questions());
+        CompletionStage<BackupOverview> progress = backups.overviewOfAll();
         return askOthers()
                 // A short pause of a node is no finding.
                 .thenCompose(first ->

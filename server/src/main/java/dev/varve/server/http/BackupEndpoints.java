@@ -172,9 +172,7 @@ final class BackupEndpoints {
             await(
                     connection,
                     request,
-                    allNodes
-                            ? backups.overviewOfAll(connection.server().admin().questions())
-                            : CompletableFuture.completedFuture(backups.overview()),
+                    allNodes ? backups.overviewOfAll() : CompletableFuture.completedFuture(backups.overview()),
                     progress -> connection.json(request, AnswerWriter.utf8(progress.toJson())),
                     unwanted -> {});
         };

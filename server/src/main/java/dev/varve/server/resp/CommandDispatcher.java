@@ -4,7 +4,6 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.EmptyKey;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -94,9 +93,6 @@ final class CommandDispatcher {
             }
             accepted = true;
             connection.server().monitors().show(connection, arguments);
-            if (EmptyKey.isNamed(command.keys(), arguments) && !command.alwaysTookEmptyNames()) {
-                EmptyKey.requireNoOlderMember(connection.server().node());
-            }
             if (upload != null) {
                 upload.run(request, command, arguments);
             } else if (queue.isOpen() && !command.endsQueue()) {

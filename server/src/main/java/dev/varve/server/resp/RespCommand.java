@@ -147,11 +147,6 @@ record RespCommand(
         return false;
     }
 
-    /** Whether all versions accept an empty name among the keys: an unused key of a script, or a channel. */
-    boolean alwaysTookEmptyNames() {
-        return categories.contains("scripting") || categories.contains("pubsub");
-    }
-
     /** Returns this command with another handler. Transactions still use its planner. */
     RespCommand handledBy(Handler other) {
         return new RespCommand(name, arity, keys, categories, flags, other, planner, subcommands);

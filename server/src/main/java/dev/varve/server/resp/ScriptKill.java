@@ -59,7 +59,7 @@ public final class ScriptKill extends PendingRead {
         String missing = others.missing().stream().map(Missing::node).collect(Collectors.joining(", "));
         String remark = missing.isEmpty()
                 ? ""
-                : " These nodes are too old or did not answer, so their scripts end at the time limit: " + missing;
+                : " These nodes did not answer, so their scripts end at the time limit: " + missing;
         reply(remark.length(), out -> out.error("NOTBUSY No scripts in execution right now." + remark));
     }
 }

@@ -10,8 +10,6 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
-import dev.varve.replication.rpc.Tasks;
-import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -26,7 +24,7 @@ import java.util.stream.Stream;
 /** Asks all nodes about their clients and their state, and answers for this one. Nothing blocks. Thread-safe. */
 public final class Questions {
 
-    /** What a question is about. The numbers travel between nodes. */
+    /** What a question is about. The numbers travel between nodes, and 17 is reserved. */
     public enum Topic {
         /** The address of the port for Redis clients. */
         ADDRESS(1),
@@ -44,8 +42,6 @@ public final class Questions {
         USAGE(7),
         /** The measurements from which findings are made. */
         FINDINGS(16),
-        /** The progress that backup commands have reported, for nodes of 0.3.0. */
-        BACKUPS(17),
         /** The scripts that {@code SCRIPT KILL} ends. */
         SCRIPTS(18),
         /** The parts of the journal that the asking node lacks. */
@@ -139,16 +135,10 @@ public final class Questions {
         return replies.exceptionally(_ -> Map.of()).thenApply(each -> sort(each, served.view()));
     }
 
-    /** A silent node is missing. The reply of a node that is too old is empty. */
+    /** A silent node is missing. */
     private static Map<String, byte[]> ask(Peers peers, List<String> nodes, byte[] question) {
-        Peers.Answers<byte[]> answers = peers.all(nodes, ShardHost.NODE, CALL, question, peers.in(ANSWER_MILLIS));
-        Map<String, byte[]> replies = new TreeMap<>(answers.values());
-        answers.failures().forEach((node, failure) -> {
-            if (Tasks.reason(failure).kind() == StoreException.Kind.UNSUPPORTED_VERSION) {
-                replies.put(node, NO_ANSWER);
-            }
-        });
-        return replies;
+        return peers.all(nodes, ShardHost.NODE, CALL, question, peers.in(ANSWER_MILLIS))
+                .values();
     }
 
     /** @param replies an empty reply comes from a node that does not know the topic, or does not serve clients yet */

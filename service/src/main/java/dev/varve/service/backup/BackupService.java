@@ -1,15 +1,11 @@
 package dev.varve.service.backup;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.varve.commands.Consistency;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.protocol.ArchiverVersion;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupOverview;
-import dev.varve.protocol.BackupProgress;
-import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.protocol.RepositoryReport;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.replication.members.ClusterView;
@@ -23,7 +19,6 @@ import dev.varve.service.Permission;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
-import dev.varve.service.admin.Questions;
 import dev.varve.service.journal.Journal;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.jobs.ArchiverLevels;
@@ -35,7 +30,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -235,12 +229,19 @@ public final class BackupService {
         }
     }
 
-    /** Keeps what a command reports about its repository. */
+    /**
+     * Keeps what a command reports about its repository.
+     *
+     * @param version null unless the command is an archiver
+     */
     public void report(Caller caller, RepositoryReport report, @Nullable ArchiverVersion version) {
         caller.require(Permission.BACKUP);
         journal.repositories().report(caller.name(), report.status());
         Long revision = report.archivedRevision();
-        Archiver archiver = sender(caller, report, version);
+        Archiver archiver = version == null
+                ? null
+                : new Archiver(
+                        caller.name(), caller.address(), place(report.status()), version.version(), version.level());
         if (archiver != null) {
             levels.reported(archiver);
         }
@@ -252,18 +253,6 @@ public final class BackupService {
         if (report.status().progress().archive() != null) {
             keepLogsOfFollowers();
         }
-    }
-
-    /** Returns null if a report does not show an archiver. No other command reports an interval. */
-    private @Nullable Archiver sender(Caller caller, RepositoryReport report, @Nullable ArchiverVersion version) {
-        RepositoryStatus status = report.status();
-        if (version != null) {
-            return new Archiver(caller.name(), caller.address(), place(status), version.version(), version.level());
-        }
-        boolean hasRevision = report.archivedRevision() != null;
-        return hasRevision || (status.interval() != null && status.progress().archive() != null)
-                ? levels.unnamed(caller.name(), caller.address(), place(status), hasRevision)
-                : null;
     }
 
     private static String place(RepositoryStatus status) {
@@ -306,31 +295,9 @@ public final class BackupService {
         return journal.repositories().overview();
     }
 
-    /** Returns the status after asking the other nodes, which takes up to two seconds. */
-    public CompletableFuture<BackupOverview> overviewOfAll(Questions questions) {
-        return journal.fetch().thenCompose(answers -> {
-            List<String> older = answers.missing().stream()
-                    .filter(missing -> missing.reason().equals(Missing.OLDER))
-                    .map(Missing::node)
-                    .toList();
-            return older.isEmpty()
-                    ? CompletableFuture.completedFuture(overview())
-                    : questions
-                            .askOthers(Questions.Topic.BACKUPS, new byte[] {0})
-                            .thenApply(replies -> journal.repositories()
-                                    .overview(older.stream()
-                                            .flatMap(node -> Stream.ofNullable(replies.get(node)))
-                                            .map(json -> BackupProgress.parse(new String(json, UTF_8)))
-                                            .toList()));
-        });
-    }
-
-    /** Answers a node of 0.3.0 on {@link Questions.Topic#BACKUPS}. The question {@code 1} asks for a summary. */
-    public CompletableFuture<byte[]> answer(byte[] question) {
-        BackupProgress progress = overview().furthest();
-        boolean summary = question.length == 1 && question[0] == 1;
-        return CompletableFuture.completedFuture(
-                (summary ? progress.summary() : progress).toJson().getBytes(UTF_8));
+    /** Returns the status after asking the other nodes, which takes up to a second. */
+    public CompletableFuture<BackupOverview> overviewOfAll() {
+        return journal.fetch().thenApply(_ -> overview());
     }
 
     /** Runs work that may wait for the disk, after a linearizable read. */

@@ -76,20 +76,6 @@ public final class Repositories implements Part {
         return new BackupOverview(entries.stream().map(Entry::status).toList());
     }
 
-    /** Also shows what nodes of 0.3.0 were told, unless this node knows that repository by its name. */
-    public synchronized BackupOverview overview(List<BackupProgress> ofOlderNodes) {
-        for (BackupProgress progress : ofOlderNodes) {
-            RepositoryStatus status = RepositoryStatus.of(null, progress);
-            // Such a node turns the report of a failure into a status without a backup.
-            if (progress.reported() != null
-                    && progress.backup() != null
-                    && matches(status).stream().allMatch(entry -> entry.status.repository() == null)) {
-                put(new Entry(reported(status), "anonymous", status));
-            }
-        }
-        return overview();
-    }
-
     /**
      * Adds the report of a command.
      *
@@ -149,11 +135,8 @@ public final class Repositories implements Part {
                         ServiceException.Kind.INVALID_ARGUMENT,
                         "the status has no repository of this name; 'varve backup status' lists the names"));
         Instant now = nextTime(Stream.of(entry));
-        // The newest backup stays, by which unnamed reports of this repository are recognized.
-        List<BackupProgress.Backup> newest =
-                entry.status.progress().backups().reversed().stream().limit(1).toList();
-        BackupProgress rest = new BackupProgress(null, null, null, List.of(), newest, null, now);
-        mark(new Entry(now, DROPPED, RepositoryStatus.of(entry.status.repository(), rest)));
+        mark(new Entry(
+                now, DROPPED, RepositoryStatus.of(entry.status.repository(), BackupProgress.NONE.reportedAt(now))));
         events.draft("backup", "dropped")
                 .by(user)
                 .about(name, null)
@@ -181,17 +164,12 @@ public final class Repositories implements Part {
     /** Returns the entries about the repository of a status, in the order of their reports. */
     private List<Entry> matches(RepositoryStatus status) {
         List<Entry> same = select(known -> StatusMerge.isSame(known, status));
-        if (status.repository() == null) {
-            List<Entry> named = select(known -> known.repository() != null && StatusMerge.shareBackup(known, status));
-            return named.size() == 1 ? named : same;
-        }
         // A command that cannot open its repository knows no id, and a container has another host name each time.
         List<Entry> namesakes =
                 select(known -> StatusMerge.shareLocation(known, status) && !StatusMerge.isSame(known, status));
         boolean hasId = StatusMerge.hasId(status) || same.stream().anyMatch(entry -> StatusMerge.hasId(entry.status));
         boolean likely = namesakes.size() == 1 && !(hasId && StatusMerge.hasId(namesakes.getFirst().status));
-        List<Entry> unnamed = select(known -> known.repository() == null && StatusMerge.shareBackup(known, status));
-        return Stream.of(same, likely ? namesakes : List.<Entry>of(), unnamed)
+        return Stream.of(same, likely ? namesakes : List.<Entry>of())
                 .flatMap(List::stream)
                 .sorted(BY_REPORT)
                 .toList();
@@ -202,9 +180,7 @@ public final class Repositories implements Part {
     }
 
     private Stream<Entry> marks(RepositoryStatus status) {
-        return dropped.stream()
-                .filter(mark -> StatusMerge.isSame(mark.status, status)
-                        || (status.repository() == null && StatusMerge.shareBackup(mark.status, status)));
+        return dropped.stream().filter(mark -> StatusMerge.isSame(mark.status, status));
     }
 
     private boolean isDropped(Entry entry) {

@@ -45,14 +45,6 @@ final class StatusMerge {
         return place != null && place.id() != null;
     }
 
-    /** Commands of 0.3.0 name no repository, but its backups give it away. */
-    static boolean shareBackup(RepositoryStatus one, RepositoryStatus other) {
-        List<BackupProgress.Backup> backups = one.progress().backups();
-        return other.progress().backups().stream()
-                .anyMatch(
-                        backup -> backups.stream().anyMatch(each -> each.name().equals(backup.name())));
-    }
-
     static Instant reported(RepositoryStatus status) {
         return Objects.requireNonNullElse(status.progress().reported(), Instant.EPOCH);
     }

@@ -21,7 +21,7 @@ record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
     /** @param lagBytes what all nodes have written under the prefix since the count began */
     record Led(Part part, long lagBytes) {}
 
-    /** The lasting bytes of all parts follow the last report, where version 0.4 does not read them. */
+    /** The lasting bytes of all parts follow the last report. */
     static BodyWriter writeAll(BodyWriter out, List<Report> reports) {
         out.i32(reports.size());
         reports.forEach(report -> report.write(out));

@@ -125,7 +125,7 @@ sealed interface KeyQuestion extends Question {
                 }
                 out.longBytes(encoded);
             }
-            if (reader.downloads()) { // Version 0.4 has no chunked strings, and ignores this byte.
+            if (reader.downloads()) {
                 out.flag(true);
             }
             return true;

@@ -70,7 +70,7 @@ public final class ChannelCensus {
         caller.require(Permission.ANY_USER);
         return matching(caller, kind, pattern)
                 .thenApply(counts -> counts.keySet().stream()
-                        .filter(channel -> Channels.mayRead(caller, channel)) // Older nodes report all.
+                        .filter(channel -> Channels.mayRead(caller, channel))
                         .toList());
     }
 
@@ -161,7 +161,7 @@ public final class ChannelCensus {
                 return Tenant.user(Names.of(read(in)));
             }
         } catch (RuntimeException e) {
-            // Older nodes name no user. The search reports a malformed question.
+            // The search reports a malformed question.
         }
         return Tenant.ANONYMOUS;
     }
@@ -171,7 +171,7 @@ public final class ChannelCensus {
         ByteArrayOutputStream answer = new ByteArrayOutputStream();
         answer.write(COMPLETE);
         Glob pattern = question.get() == MATCHING ? new Glob(read(question)) : null;
-        Predicate<Topic> shown = pattern == null || !question.hasRemaining() ? topic -> true : shownTo(read(question));
+        Predicate<Topic> shown = pattern == null ? topic -> true : shownTo(read(question));
         long searchNanos = 0;
         for (Topic topic :
                 pattern == null ? named(kind, question) : channels.topics().all(kind)) {

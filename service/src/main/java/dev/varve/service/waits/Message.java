@@ -40,7 +40,7 @@ public final class Message {
         this.charge = charge;
     }
 
-    /** A message from a client. An older leader takes messages on Sentinel's channels, which are for nobody. */
+    /** A message from a client. */
     static Message published(byte[] channel, byte[] payload, boolean sharded, @Nullable Charge charge) {
         return new Message(channel, payload, sharded, null, false, false, charge);
     }

@@ -150,23 +150,6 @@ class RepositoriesTest {
         assertThat(events.series("backup").events()).map(Event::action).containsExactly("recovered", "failed");
     }
 
-    @Test
-    void theReportsOfOlderCommandsCountForTheRepositoryThatHasTheirBackups() {
-        a.report("u", backup(null, 1, 5));
-        assertThat(names(a)).containsExactly("unnamed");
-        a.report("u", backup(place("db1", "/backups", 1), 1, 6));
-        a.report("u", backup(null, 1, 7));
-        assertThat(names(a)).containsExactly("/backups");
-        assertThat(only().progress().archive()).isEqualTo(Instant.ofEpochSecond(7));
-    }
-
-    @Test
-    void anOlderNodeThatWasOnlyToldOfFailuresAddsNoRepository() {
-        a.report("u", failure(place("db1", "/backups", 0)));
-        assertThat(a.overview(List.of(BackupProgress.NONE.reportedAt(now))).repositories())
-                .hasSize(1);
-    }
-
     private static RepositoryStatus drill(Instant time, @Nullable String error) {
         return new RepositoryStatus(
                 place("db1", "/backups", 1),

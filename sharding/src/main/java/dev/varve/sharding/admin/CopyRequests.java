@@ -9,7 +9,6 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
-import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.storage.StoreException;
@@ -78,14 +77,9 @@ final class CopyRequests {
             }
         }
         answers.failures()
-                .forEach((node, failure) -> copies.put(node, ReplicaCopy.failed(shard, node, trouble(failure))));
+                .forEach((node, failure) -> copies.put(
+                        node, ReplicaCopy.failed(shard, node, "the request has failed: " + failure.getMessage())));
         return List.copyOf(copies.values());
-    }
-
-    private static String trouble(RuntimeException failure) {
-        return Tasks.reason(failure).kind() == StoreException.Kind.UNSUPPORTED_VERSION
-                ? "it is older than version 0.6.0"
-                : "the request has failed: " + failure.getMessage();
     }
 
     private static BodyWriter write(BodyWriter out, Optional<ReplicaCopy> answer) {

@@ -80,7 +80,7 @@ final class JobRequests {
         }
     }
 
-    /** Older nodes know no message of shards. So this node refuses what it can, and looks for older nodes. */
+    /** Refuses what this node can judge without the leader. */
     private CompletableFuture<Empty> check(Request request) {
         jobs.checkRights(request.sender());
         RequestCheck.checkSizes(

@@ -13,7 +13,6 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
-import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
@@ -129,12 +128,7 @@ final class LossRecovery {
         Recovery.Inspection replicas = recovery.inspect(nodes, shard);
         DescriptorSearch.Found found = recovery.search().ask(replicas.answering(), shard);
         found.failures().forEach((name, failure) -> {
-            throw Tasks.reason(failure).kind() == Kind.UNSUPPORTED_VERSION
-                    ? new StoreException(
-                            Kind.BLOCKED,
-                            "node '" + name + "' is too old to restore one shard; nothing was changed. Upgrade all"
-                                    + " nodes that run to version 0.5.0")
-                    : RecoveryCheck.later("node '" + name + "' has not answered: " + failure.getMessage());
+            throw RecoveryCheck.later("node '" + name + "' has not answered: " + failure.getMessage());
         });
         if (node != null && !replicas.answering().contains(node)) {
             throw RequestCheck.invalid("node '" + node + "' does not answer", "Start it");
@@ -147,9 +141,6 @@ final class LossRecovery {
                 ? ofGap
                 : salvage.narrowed(new LossCheck(shard, replicas.survivors(), known, catalogue, incarnation)
                         .plan(node, isEmpty ? null : (name, id) -> archive(name, id, deadline)));
-        if (ofGap != null || plan.row().id() != shard) {
-            recovery.requireSalvage(replicas.answering());
-        }
         Successors.requireNoDonor(
                 plan.row().descriptor().lastRange(),
                 catalogue,

@@ -6,7 +6,6 @@ import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
-import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Decision;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
@@ -30,7 +29,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -73,7 +71,6 @@ final class Outcomes {
      * @throws StoreException if one has not. The home must stay then
      */
     void deliver(Collection<Survivor> replicas, Deadline deadline) {
-        requireReadable(replicas, this::knowsDecisions);
         Map<Integer, List<Decision>> byShard = new TreeMap<>();
         for (Decision decision : decisionsIn(replicas)) {
             recipients(decision)
@@ -92,21 +89,6 @@ final class Outcomes {
         if (refusal != null) {
             throw refusal;
         }
-    }
-
-    /** Refuses to give up a home whose latest log is only on nodes that are too old to list its decisions. */
-    static void requireReadable(Collection<Survivor> replicas, Predicate<String> knowsDecisions) {
-        replicas.stream()
-                .filter(Survivor::runs)
-                .max(Survivor.BY_LOG.thenComparing(replica -> knowsDecisions.test(replica.node())))
-                .filter(best -> !knowsDecisions.test(best.node()))
-                .ifPresent(best -> {
-                    throw RequestCheck.invalid(
-                            "node '" + best.node() + "' has the latest replica of shard "
-                                    + best.descriptor().id()
-                                    + ", and its version cannot say which writes across shards that shard has decided",
-                            "Upgrade that node, and try again");
-                });
     }
 
     private void finishAll(int shard, List<Decision> decisions, Deadline deadline) {
@@ -151,9 +133,8 @@ final class Outcomes {
         if (decisions.isEmpty()) {
             return;
         }
-        List<String> able = nodes.stream().filter(this::knowsDecisions).toList();
         Question question = new Question.Remember(decisions);
-        peers.all(able, ShardHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))
+        peers.all(nodes, ShardHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))
                 .failures()
                 .forEach((node, failure) -> {
                     throw unanswered(node, failure);
@@ -161,10 +142,8 @@ final class Outcomes {
     }
 
     private List<Decision> decisionsIn(Collection<Survivor> replicas) {
-        Survivor best = replicas.stream()
-                .filter(replica -> replica.runs() && knowsDecisions(replica.node()))
-                .max(Survivor.BY_LOG)
-                .orElse(null);
+        Survivor best =
+                replicas.stream().filter(Survivor::runs).max(Survivor.BY_LOG).orElse(null);
         if (best == null) {
             return List.of();
         }
@@ -183,10 +162,6 @@ final class Outcomes {
                     e.getMessage());
             return List.of();
         }
-    }
-
-    private boolean knowsDecisions(String node) {
-        return host.members().answers(node, MessageIds.SHARD_SALVAGE);
     }
 
     private static StoreException unanswered(String node, RuntimeException failure) {

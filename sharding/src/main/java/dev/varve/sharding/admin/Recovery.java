@@ -259,13 +259,12 @@ final class Recovery {
         }
         Inspection replicas = inspect(nodes, shard);
         Map<String, Survivor> survivors = replicas.survivors;
-        KnownShards known = search.ask(replicas.answering, shard).known(); // Older nodes know no merge.
+        KnownShards known = search.ask(replicas.answering, shard).known();
         if (shard != Descriptor.ROOT) {
             SalvageCheck check = salvageCheck(shard, from, known, catalogue, replicas);
             Salvage salvage = namesGap ? check.ofGap() : check.plan();
             if (salvage != null) {
                 String donor = salvage.donor().node();
-                requireSalvage(replicas.answering);
                 if (from != null && !from.equals(donor)) {
                     throw RequestCheck.invalid(
                             "node '" + donor + "' has the latest keys of shard " + shard,
@@ -300,18 +299,6 @@ final class Recovery {
                 catalogue,
                 other -> inspected.computeIfAbsent(other, _ -> inspect(replicas.answering, other).survivors),
                 jobs.survey()::shardsNear);
-    }
-
-    /** Older nodes would neither make such a replica, nor route requests to it. */
-    void requireSalvage(Set<String> nodes) {
-        for (String node : nodes) {
-            if (!host.members().answers(node, MessageIds.SHARD_SALVAGE)) {
-                throw new StoreException(
-                        Kind.BLOCKED,
-                        "node '" + node
-                                + "' is too old to recover these keys; nothing was changed. Upgrade all nodes that run to version 0.6.0");
-            }
-        }
     }
 
     /** A root without a leader may have yet to apply the entries that enable shards. */

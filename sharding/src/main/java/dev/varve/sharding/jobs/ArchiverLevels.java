@@ -5,7 +5,6 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.catalogue.Catalogue;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -61,17 +60,6 @@ public final class ArchiverLevels {
             reports.remove(own.getFirst());
         }
         reports.add(new Report(archiver, nanos.getAsLong()));
-    }
-
-    /**
-     * Returns the archiver behind a report that names no version. Version 0.4.0 never reports an archived revision.
-     * Version 0.5.0 leaves it out only while its archive has a gap.
-     */
-    public Archiver unnamed(String user, String address, String repository, boolean hasRevision) {
-        Archiver newer = new Archiver(user, address, repository, "0.5.0", ClusterLevel.VERSION_0_5);
-        return hasRevision || running().contains(newer)
-                ? newer
-                : new Archiver(user, address, repository, "0.4.0", ClusterLevel.MORE_REDIS);
     }
 
     /** Returns the archivers that cannot read a level, by their repositories. */

@@ -22,23 +22,14 @@ public record BalancerReport(
     /** The report of all other nodes. */
     static final BalancerReport NONE = new BalancerReport(0, 0, List.of(), Map.of());
 
-    /**
-     * Nodes of 0.4.0 cannot decode a new rule or cause. Only the obstacle of the level arises while they may run. It
-     * travels under this pair of names, which they know and never send.
-     */
-    private static final Rule LEVEL_RULE = Rule.SPREAD;
-
-    private static final Plan.Cause LEVEL_CAUSE = Plan.Cause.EMPTY_SHARDS;
-
     /** A node that does not answer, with the zone that it had last, or no letters. */
     public record Silent(Duration time, String zone) {}
 
     void write(BodyWriter out) {
         out.i64(splitBytes).i32(emptyShards).i32(obstacles.size());
         for (Plan.Obstacle obstacle : obstacles) {
-            boolean isLevel = obstacle.cause() == Plan.Cause.LEVEL;
-            out.text((isLevel ? LEVEL_RULE : obstacle.rule()).name())
-                    .text((isLevel ? LEVEL_CAUSE : obstacle.cause()).name())
+            out.text(obstacle.rule().name())
+                    .text(obstacle.cause().name())
                     .i32(obstacle.shard())
                     .optionalText(obstacle.node())
                     .text(obstacle.text());
@@ -51,15 +42,8 @@ public record BalancerReport(
     static BalancerReport read(BodyReader in) {
         BalancerReport report = new BalancerReport(in.i64(), in.i32(), new ArrayList<>(), new HashMap<>());
         for (int left = in.i32(); left > 0; left--) {
-            Rule rule = Rule.valueOf(in.text());
-            Plan.Cause cause = Plan.Cause.valueOf(in.text());
-            boolean isLevel = rule == LEVEL_RULE && cause == LEVEL_CAUSE;
             report.obstacles.add(new Plan.Obstacle(
-                    isLevel ? Rule.MERGE : rule,
-                    isLevel ? Plan.Cause.LEVEL : cause,
-                    in.i32(),
-                    in.optionalText(),
-                    in.text()));
+                    Rule.valueOf(in.text()), Plan.Cause.valueOf(in.text()), in.i32(), in.optionalText(), in.text()));
         }
         for (int left = in.i32(); left > 0; left--) {
             report.silent.put(in.text(), new Silent(Duration.ofMillis(in.i64()), in.text()));

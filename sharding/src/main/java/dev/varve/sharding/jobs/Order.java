@@ -21,7 +21,7 @@ public sealed interface Order {
     Rpc<Order, byte[]> CALL =
             Rpc.of(MessageIds.SHARD_ORDER, Codec.of(Order::encode, body -> decode("", body)), Codec.BYTES.orFailure());
 
-    /** Carries {@link ConfirmUnsplit}, which nodes of 0.4.0 do not know. */
+    /** Carries {@link ConfirmUnsplit}. */
     Rpc<Order, byte[]> UNSPLIT_CALL = Rpc.of(MessageIds.SHARD_UNSPLIT, CALL.request(), CALL.answer());
 
     /** Returns the node that gets the order. It is not sent. */

@@ -5,7 +5,6 @@ import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.GrowingPause;
-import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Deadline;
@@ -15,7 +14,6 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
-import dev.varve.sharding.jobs.SplitCancellation.Orders;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -121,9 +119,6 @@ final class ShardJobs {
 
         /** False if the split of this job is unwritten, and no order for it is under way. Set when an order ends. */
         private volatile boolean mayBeWritten;
-
-        /** Precedes the words for each wait. */
-        private String remark = "";
 
         /** @param last the work on the same shard before this one, in this term */
         Work(int shard, @Nullable Job job, @Nullable Work last) {
@@ -604,23 +599,13 @@ final class ShardJobs {
             Duration incomplete = work.incomplete(List.of(job.shard(), job.partner()), picture);
             return MergeSteps.next(job, catalogue, picture, incomplete, work.stalled(job, picture));
         } else if (job.isUnwrittenSplit()) {
-            Orders orders = !work.mayBeWritten ? Orders.NONE : checksOrders(job) ? Orders.CHECKED : Orders.UNCHECKED;
             Action cancellation = SplitCancellation.next(
-                    job, catalogue, picture, work.incomplete(List.of(job.shard()), picture), orders);
-            work.remark = orders == Orders.UNCHECKED && job.isCancelling()
-                    ? "the split goes on, since a node of version 0.4.0 may still write it: "
-                    : "";
+                    job, catalogue, picture, work.incomplete(List.of(job.shard()), picture), work.mayBeWritten);
             if (cancellation != null) {
                 return cancellation;
             }
         }
         return JobSteps.next(job, catalogue, picture, work.watch(job, picture));
-    }
-
-    /** No node of 0.4.0 runs above the level that enabling raises. */
-    private boolean checksOrders(Job split) {
-        return root.level() > Catalogue.LEVEL
-                || split.nodes().stream().allMatch(node -> host.members().answers(node, MessageIds.SHARD_UNSPLIT));
     }
 
     private static List<Order> orders(Action action) {
@@ -645,7 +630,7 @@ final class ShardJobs {
     private void perform(Work work, Action action) {
         switch (action) {
             case Action.Wait(String why) -> {
-                String words = work.remark + why.substring(0, Math.min(why.length(), WAIT_CHARS_MAX));
+                String words = why.substring(0, Math.min(why.length(), WAIT_CHARS_MAX));
                 if (work.job != null) {
                     waits.put(work.job.number(), words);
                 } else if (keeper.catalogue().isRetired(work.shard)) {

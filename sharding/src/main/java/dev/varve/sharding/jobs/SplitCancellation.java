@@ -17,24 +17,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class SplitCancellation {
 
-    /** What may still happen to the orders to write a split. */
-    enum Orders {
-        /** None was sent, or all were refused. */
-        NONE,
-        /** One may have arrived, or may arrive late. All nodes of the shard check it against the catalogue. */
-        CHECKED,
-        /** The same, but some node is too old for that check. So the split cannot be cancelled. */
-        UNCHECKED
-    }
-
     private SplitCancellation() {}
 
     /**
      * Returns null if the job goes on.
      *
      * @param incomplete for how long some voter of the shard has not run
+     * @param mayBeWritten true if an order to write the split may have arrived, or may arrive late
      */
-    static @Nullable Action next(Job job, Catalogue catalogue, Picture picture, Duration incomplete, Orders orders) {
+    static @Nullable Action next(
+            Job job, Catalogue catalogue, Picture picture, Duration incomplete, boolean mayBeWritten) {
         if (!job.isUnwrittenSplit()) {
             return null;
         }
@@ -44,11 +36,11 @@ final class SplitCancellation {
             return job.isCancelling() ? new Action.Write(job.linking()) : null;
         }
         String why = job.isCancelling() ? job.note() : repair(leader, catalogue, picture, incomplete);
-        if (why == null || orders == Orders.UNCHECKED) {
+        if (why == null) {
             return null;
         }
         Action cancelled = new Action.Write(job.cancelled(picture.nowMicros(), why));
-        if (orders == Orders.NONE) {
+        if (!mayBeWritten) {
             return cancelled;
         } else if (job.step() == Step.WRITE) {
             return new Action.Write(job.cancelling(why).at(Step.FLUSH));

@@ -12,44 +12,41 @@ class ArchiverLevelsTest {
     private long minutes;
     private final ArchiverLevels levels = new ArchiverLevels(() -> TimeUnit.MINUTES.toNanos(minutes));
 
-    private void report(String repository, boolean hasRevision) {
-        levels.reported(levels.unnamed("backup", "10.0.0.1", repository, hasRevision));
+    private void report(String repository, int level) {
+        levels.reported(new Archiver("backup", "10.0.0.1", repository, "v" + level, level));
     }
 
     @Test
-    void anArchiverThatHasReportedARevisionReadsLevel9AlsoDuringAGap() {
-        report("upgraded", false);
-        assertThat(levels.below(8)).isEmpty();
-        assertThat(levels.below(9)).map(Archiver::version).containsExactly("0.4.0");
-
-        report("upgraded", true);
-        for (; minutes < 10; minutes++) {
-            report("upgraded", false);
-        }
+    void theLastReportCountsUntilTheArchiverStops() {
+        report("upgraded", 9);
         assertThat(levels.below(9)).isEmpty();
-        assertThat(levels.below(10)).map(Archiver::version).containsExactly("0.5.0");
+        assertThat(levels.below(10)).map(Archiver::version).containsExactly("v9");
 
-        minutes += 5;
+        report("upgraded", 10);
         assertThat(levels.below(10)).isEmpty();
+        assertThat(levels.below(11)).map(Archiver::version).containsExactly("v10");
+
+        minutes += 6;
+        assertThat(levels.below(11)).isEmpty();
     }
 
     @Test
     void anOldArchiverDoesNotSpeakForOtherUsersMachinesOrNewerArchivers() {
-        report("old", false);
+        report("old", 9);
         assertThat(levels.newestAt("backup", "10.0.0.2")).isNull();
         assertThat(levels.newestAt("other", "10.0.0.1")).isNull();
 
-        report("new", true);
-        report("old", false);
+        report("new", 10);
+        report("old", 9);
         assertThat(levels.newestAt("backup", "10.0.0.1"))
                 .extracting(Archiver::level)
-                .isEqualTo(9);
+                .isEqualTo(10);
     }
 
     @Test
     void eachUserHasALimitedNumberOfArchivers() {
         levels.reported(new Archiver("other", "10.0.0.1", "own", "0.6.0", 9));
-        IntStream.range(0, 100).forEach(number -> report("repository " + number, false));
+        IntStream.range(0, 100).forEach(number -> report("repository " + number, 9));
 
         assertThat(levels.below(10)).hasSize(Archivers.REPOSITORIES_OF_A_USER + 1);
     }

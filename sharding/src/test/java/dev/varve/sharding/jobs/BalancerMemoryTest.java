@@ -192,8 +192,7 @@ class BalancerMemoryTest {
     private String passedOver(String node) {
         return plan().obstacles().stream()
                 .filter(obstacle -> obstacle.rule() == Rule.SPREAD && node.equals(obstacle.node()))
-                .peek(obstacle ->
-                        assertThat(obstacle.cause()).as("known to 0.4.0").isEqualTo(Cause.NO_TARGET))
+                .peek(obstacle -> assertThat(obstacle.cause()).isEqualTo(Cause.NO_TARGET))
                 .map(Plan.Obstacle::text)
                 .collect(Collectors.joining());
     }

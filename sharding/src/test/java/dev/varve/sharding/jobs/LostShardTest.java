@@ -12,12 +12,9 @@ import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.Slice;
-import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Catalogue;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -175,19 +172,5 @@ class LostShardTest {
         assertThat(Epochs.of(cluster.awaitLeader(2).leadingTerm())).isEqualTo(1);
         assertThat(cluster.awaitLeader(2).store().get(bytes("z/before"))).isNull();
         assertThat(cluster.awaitLeader(1).store().get(bytes("a/before"))).isNotNull();
-    }
-
-    @Test
-    void aRunningNodeThatIsTooOldForbidsTheRecovery() throws IOException {
-        begin(3);
-        cluster.stop(cluster.names);
-        Disasters.destroy(cluster, 2, cluster.names);
-        start(cluster.names);
-        byte[] unknown = requireNonNull(Codec.BYTES.orFailure().failures())
-                .apply(new StoreException(StoreException.Kind.UNSUPPORTED_VERSION, "too old"));
-        cluster.node("c").shards().handle(MessageIds.SHARD_DESCRIPTORS, (_, _, reply) -> reply.answer(unknown));
-        assertThat(refusal(recover("a", true, true))).hasMessageContaining("node 'c' is too old");
-        cluster.stop(List.of("c"));
-        assertThat(recover("a", true, true).join().row().epoch()).isEqualTo(1);
     }
 }

@@ -3,15 +3,12 @@ package dev.varve.sharding.jobs;
 import static dev.varve.sharding.jobs.Scene.FIRST;
 import static dev.varve.sharding.jobs.Scene.THREE;
 import static dev.varve.sharding.jobs.Scene.bytes;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.messages.BodyReader;
-import dev.varve.replication.messages.BodyWriter;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.LoadReport;
@@ -144,19 +141,6 @@ class MergeRulesTest {
                         .text())
                 .contains("Start node 'c', or remove it")
                 .doesNotContain("upgraded", "restart one");
-    }
-
-    @Test
-    void belowTheLevelTheReportHasOnlyNamesThatOldNodesKnow() {
-        List<Plan.Obstacle> obstacles =
-                Balancer.plan(picture(), Trends.BELOW_LEVEL).obstacles();
-        assertThat(obstacles.getFirst().text()).contains("--min-level 9");
-
-        BalancerReport report = new BalancerReport(1, 0, obstacles, Map.of());
-        BodyWriter out = new BodyWriter(16);
-        report.write(out);
-        assertThat(new String(out.bytes(), ISO_8859_1)).doesNotContain("MERGE", "LEVEL");
-        assertThat(BalancerReport.read(new BodyReader(out.bytes()))).isEqualTo(report);
     }
 
     @Test

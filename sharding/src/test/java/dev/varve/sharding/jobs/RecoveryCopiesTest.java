@@ -68,10 +68,10 @@ class RecoveryCopiesTest {
         return named.getFirst();
     }
 
-    /** Leaves the copy to the order itself, as when an older node is asked, or the root's leader repeats the order. */
+    /** Leaves the copy to the order itself, as when the root's leader repeats the order. */
     private void refuseRequestsForCopies() {
         Codec<Object> any = Codec.ofFields((out, _) -> out, _ -> "");
-        StoreException refusal = new StoreException(StoreException.Kind.UNSUPPORTED_VERSION, "too old");
+        StoreException refusal = new StoreException(StoreException.Kind.OVERLOADED, "busy");
         cluster.node("a")
                 .shards()
                 .serve(

@@ -23,7 +23,6 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.sharding.jobs.Request.Wish;
-import dev.varve.sharding.jobs.SplitCancellation.Orders;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -46,8 +45,8 @@ class SplitCancellationTest {
         return Objects.requireNonNull(scene.catalogue.job(1));
     }
 
-    private @Nullable Action next(Orders orders) {
-        return SplitCancellation.next(job(), scene.catalogue, scene.picture(), incomplete, orders);
+    private @Nullable Action next(boolean mayBeWritten) {
+        return SplitCancellation.next(job(), scene.catalogue, scene.picture(), incomplete, mayBeWritten);
     }
 
     private void cancelAtWrite() {
@@ -73,38 +72,37 @@ class SplitCancellationTest {
     @Test
     void aSplitWhoseOrdersWereAllRefusedEndsWithoutAMessage() {
         cancelAtWrite();
-        assertThat(next(Orders.NONE)).isInstanceOf(Action.Write.class);
-        scene.succeed(next(Orders.NONE));
+        assertThat(next(false)).isInstanceOf(Action.Write.class);
+        scene.succeed(next(false));
         assertThat(job().step()).isEqualTo(Step.CANCELLED);
     }
 
     @Test
     void aSplitWithAnOrderUnderWayLeavesItsStepAndNeedsAConfirmation() {
         cancelAtWrite();
-        assertThat(next(Orders.UNCHECKED)).isNull();
-        scene.succeed(next(Orders.CHECKED));
+        scene.succeed(next(true));
         scene.request(new Wish.Cancel(1));
         assertThat(job().step()).isEqualTo(Step.FLUSH);
 
         scene.replica("a", 1).leads = false;
-        assertThat(next(Orders.CHECKED)).isInstanceOf(Action.Wait.class);
+        assertThat(next(true)).isInstanceOf(Action.Wait.class);
         scene.replica("b", 1).leads = true;
-        assertThat(Scene.orders(next(Orders.CHECKED))).containsExactly(new Order.ConfirmUnsplit("b", 1, 1));
-        scene.succeed(next(Orders.CHECKED));
+        assertThat(Scene.orders(next(true))).containsExactly(new Order.ConfirmUnsplit("b", 1, 1));
+        scene.succeed(next(true));
         assertThat(job().step()).isEqualTo(Step.CANCELLED);
     }
 
     @Test
     void aSplitThatWasWrittenMeanwhileGoesOn() {
         cancelAtWrite();
-        scene.succeed(next(Orders.CHECKED));
+        scene.succeed(next(true));
         scene.group(FIRST.split(bytes("m"), 2, THREE), THREE);
         scene.on("c").remove(1);
 
-        scene.succeed(next(Orders.CHECKED));
+        scene.succeed(next(true));
         assertThat(job().step()).isEqualTo(Step.LINK);
         assertThat(job().isCancelling()).isFalse();
-        assertThat(next(Orders.CHECKED)).isNull();
+        assertThat(next(true)).isNull();
     }
 
     @Test
@@ -114,7 +112,7 @@ class SplitCancellationTest {
         for (long nanos : List.of(0L, JobSteps.PATIENCE.toNanos())) {
             scene.succeed(patience.after(job(), new Action.Wait("a long command uses it"), nanos));
         }
-        scene.succeed(next(Orders.NONE));
+        scene.succeed(next(false));
         assertThat(job().step()).isEqualTo(Step.CANCELLED);
         assertThat(job().note()).endsWith("a long command uses it");
     }
@@ -151,10 +149,10 @@ class SplitCancellationTest {
     @Test
     void aMissingReplicaIsRefilledFirst() {
         scene.write(job().at(Step.WRITE));
-        assertThat(next(Orders.NONE)).isNull();
+        assertThat(next(false)).isNull();
         scene.on("c").remove(1);
 
-        scene.succeed(next(Orders.NONE));
+        scene.succeed(next(false));
         assertThat(job().note()).contains("node 'c' is missing");
         scene.succeed(Upkeep.next(1, scene.catalogue, scene.picture()));
         assertThat(scene.catalogue.runningJobs()).map(Job::kind).containsExactly(Job.Kind.REFILL);
@@ -236,13 +234,13 @@ class SplitCancellationTest {
     @Test
     void aSilentNodeEndsTheSplitAfterAMinuteUnlessTheShardHasNoLeader() {
         scene.silent.add("c");
-        assertThat(next(Orders.NONE)).isNull();
+        assertThat(next(false)).isNull();
         incomplete = JobSteps.PATIENCE;
         scene.replica("a", 1).leads = false;
-        assertThat(next(Orders.NONE)).isNull();
+        assertThat(next(false)).isNull();
 
         scene.replica("a", 1).leads = true;
-        scene.succeed(next(Orders.NONE));
+        scene.succeed(next(false));
         assertThat(job().step()).isEqualTo(Step.CANCELLED);
     }
 }

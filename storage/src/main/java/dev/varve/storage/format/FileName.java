@@ -22,7 +22,7 @@ public record FileName(FileKind kind, long id) {
     public static final String LOCK = "LOCK";
     /** The file with the secret of the server's administrator. It is no part of the store. */
     public static final String ADMIN_SECRET = "admin-secret";
-    /** The empty file that says that a cluster takes long keys. It is no part of the store. */
+    /** An empty file that nodes of 0.6.0 leave in their directory. It is no part of the store. */
     public static final String LONG_KEYS = ".long-keys";
     /** The file with the events of a server, and the status of its backups. It is no part of the store. */
     public static final String JOURNAL = "journal";

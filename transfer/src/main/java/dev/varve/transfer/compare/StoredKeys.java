@@ -21,7 +21,6 @@ import org.jspecify.annotations.Nullable;
 /** The side of Varve in a comparison. Its requests outlast an outage of the server. For one thread. */
 public final class StoredKeys {
 
-    private static final int BAD_REQUEST = 400;
     private static final int FORBIDDEN = 403;
 
     private final VarveClient client;
@@ -50,13 +49,13 @@ public final class StoredKeys {
         return isRestricted;
     }
 
-    /** Returns whether one of the ranges has a key. A range that an older server refuses counts as empty. */
+    /** Returns whether one of the ranges has a key. A range that the user may not read counts as empty. */
     public boolean hasAny(Iterable<RangeQuery> ranges) {
         for (RangeQuery range : ranges) {
             try {
                 read(range.withKeysOnly().withLimit(1), _ -> {});
             } catch (RefusedException e) {
-                if (e.status() != BAD_REQUEST && e.status() != FORBIDDEN) {
+                if (e.status() != FORBIDDEN) {
                     throw e;
                 }
             }

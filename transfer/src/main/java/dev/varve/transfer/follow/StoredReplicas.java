@@ -76,7 +76,7 @@ public final class StoredReplicas {
                 if (e.status() >= SERVER_ERRORS) {
                     throw e;
                 }
-                // This user has no right to these keys, or the server is too old for moves.
+                // This user has no right to these keys.
             }
         }
     }

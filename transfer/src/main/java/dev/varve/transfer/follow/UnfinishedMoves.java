@@ -68,7 +68,7 @@ public final class UnfinishedMoves {
                 return;
             } catch (VarveException e) {
                 if (e instanceof RefusedException refusal && refusal.status() < SERVER_ERRORS) {
-                    isRestricted |= refusal.status() == FORBIDDEN; // Otherwise the server is too old for moves.
+                    isRestricted |= refusal.status() == FORBIDDEN;
                     return;
                 }
                 outage.pauseOrThrow(e);

@@ -526,7 +526,7 @@ public final class Importer {
                     item,
                     e instanceof ConditionFailedException
                             ? "Another client has changed " + what + " during its import, so it is incomplete."
-                            : "The server refused part " + part.part() + " of " + what + ": " + reason(e),
+                            : "The server refused part " + part.part() + " of " + what + ": " + e.getMessage(),
                     e);
             return;
         }
@@ -558,13 +558,6 @@ public final class Importer {
             }
         }
         delays.correct(late);
-    }
-
-    private static String reason(RefusedException refusal) {
-        String message = String.valueOf(refusal.getMessage());
-        return message.contains("\"type\" is not one of")
-                ? "It is too old for such long strings. Upgrade it."
-                : message;
     }
 
     /** @param revision that of the collections which are now complete; null if this import has not written them */

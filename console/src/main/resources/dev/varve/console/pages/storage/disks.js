@@ -17,7 +17,7 @@ const [LIVE, KEPT, DEAD, RETIRED] = [0, 2, 4, 1];
  * these are not counted twice.
  * @param {Sample} sample
  * @param {number} [counted] the bytes of all keys and values
- * @returns {{live?: number, kept?: number | null, dead?: number, shares: number[]}} older nodes report no kept log
+ * @returns {{live?: number, kept?: number | null, dead?: number, shares: number[]}} a sample may lack the kept log
  */
 function divide({ fileBytes, retiredBytes, liveBytes: stored, keptLogBytes: log }, counted) {
   if (typeof fileBytes !== 'number' || typeof stored !== 'number') return { shares: [0, 0, 0] };
