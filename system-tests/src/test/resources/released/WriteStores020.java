@@ -190,7 +190,7 @@ class WriteStores020 {
     }
 
     /** Fills the memtables with long keys until every node has flushed, and deletes these keys. */
-    private void flush() throws Exception {
+    void flush() throws Exception {
         List<String> before = flushes();
         for (int round = 0; !Collections.disjoint(before, flushes()); round++) {
             StringJoiner batch = new StringJoiner(",", "{", "}");
@@ -237,7 +237,7 @@ class WriteStores020 {
         return writer;
     }
 
-    private String user(String name, String right, String expires) throws Exception {
+    String user(String name, String right, String expires) throws Exception {
         expect(200, admin, "PUT", "/v1/users/" + name, "{\"rights\":[" + right + "]}");
         return secret(name, expires);
     }
@@ -274,8 +274,13 @@ class WriteStores020 {
         stored(phase + "/large", large);
     }
 
-    /** Creates a secret and keys that are valid at the kill, and end soon after it. The keys end last. */
+    /** Lets a later version write more that ends soon after the kill. */
     void overdue() throws Exception {
+        overdueStrings();
+    }
+
+    /** Creates a secret and keys that are valid at the kill, and end soon after it. The keys end last. */
+    final void overdueStrings() throws Exception {
         long start = System.nanoTime();
         probe(401, secret("ann", "?expires=" + OVERDUE_SECONDS + "s"), "GET", "/v1/whoami");
         expect(204, admin, "PUT", "/v1/key?key=overdue/revived&ttl=" + OVERDUE_SECONDS + "s", "ends");
@@ -389,11 +394,11 @@ class WriteStores020 {
         }
     }
 
-    private void probe(int status, String secret, String method, String target) {
+    void probe(int status, String secret, String method, String target) {
         lists.add("requests", String.join("\t", secret, "", method, target, "", Integer.toString(status)));
     }
 
-    private void remembered(int status, String secret, String name, String method, String target, String body)
+    void remembered(int status, String secret, String name, String method, String target, String body)
             throws Exception {
         HttpResponse<String> answer = send(Math.floorMod(name.hashCode(), nodes.size()), secret, name, method, target, body);
         require(answer.statusCode() == status, answer + answer.body());

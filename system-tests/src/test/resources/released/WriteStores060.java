@@ -5,6 +5,8 @@ import java.util.concurrent.Callable;
 /**
  * Writes stores of version 0.6.0. They get all that those of {@link WriteStores050} and {@link WriteShards050} get. In
  * each phase, the servers also get strings whose keys have more than 4 KiB.
+ *
+ * <p>The archives of {@link WriteLevels060} are written only if the arguments name them.
  */
 final class WriteStores060 {
 
@@ -23,6 +25,10 @@ final class WriteStores060 {
                 case "shards" -> shards(varve, port).write(archive);
                 case "repository" -> shards(varve, port).writeRepository(archive);
                 case "embedded" -> new WriteStores050(varve, port, List.of("server")).writeEmbedded(archive);
+                case "lower-shards" -> WriteLevels060.writeLowerShards(varve, port, archive);
+                case "rising-repository" -> WriteLevels060.writeRisingRepository(varve, port, archive);
+                case String level when level.matches("level-[0-8]") ->
+                    WriteLevels060.writeServer(varve, port, level.charAt(6) - '0', archive);
                 default -> throw new IllegalArgumentException("there is no archive " + name);
             }
         }

@@ -5,11 +5,17 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.client.ClientOptions;
 import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.StoreFile;
+import dev.varve.storage.manifest.Manifest;
+import dev.varve.storage.manifest.ManifestState;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -57,7 +63,33 @@ record ReleasedArchive(Path directory) {
                 file.setLength(Long.parseLong(fields[1]));
             }
         }
+        if (!archive.hasUsers()) {
+            archive.moveStoresIntoDataFolders();
+        }
         return archive;
+    }
+
+    /** The stores of version 0.1.0 lie directly in the folders of their nodes. */
+    private void moveStoresIntoDataFolders() throws IOException {
+        for (String node : List.of("server", "n1", "n2", "n3")) {
+            if (Files.exists(directory.resolve(node))) {
+                Path store = Files.move(directory.resolve(node), directory.resolve("store"));
+                Files.move(store, Files.createDirectory(directory.resolve(node)).resolve("data"));
+            }
+        }
+    }
+
+    /** Returns the state in the manifest of a store, which may be open. */
+    static ManifestState manifest(Path data) throws IOException {
+        FileSystem files = Environment.system().files();
+        FileName name = Manifest.find(FileName.parseAll(files.list(data))).orElseThrow();
+        try (StoreFile file = files.openForRead(data.resolve(name.toString()))) {
+            return Manifest.scan(file, name).state();
+        }
+    }
+
+    static int level(Path data) throws IOException {
+        return manifest(data).clusterLevel();
     }
 
     /** By then the near deadlines have passed and the far ones have not, on whatever date the test runs. */
@@ -75,6 +107,21 @@ record ReleasedArchive(Path directory) {
         return lines.stream().map(line -> line.split(separator, -1)).toList();
     }
 
+    /** Like {@link #list} with spaces, for a list that stores below level 2 lack. */
+    private List<String[]> listOfDeadlines(String name) throws IOException {
+        return hasDeadlines() ? list(name, " ") : List.of();
+    }
+
+    /** False for the stores of 0.1.0, and for others below level 2. */
+    boolean hasDeadlines() {
+        return Files.exists(directory.resolve("deadlines"));
+    }
+
+    /** False for the stores of 0.1.0, and for those of programs. */
+    boolean hasUsers() {
+        return Files.exists(directory.resolve("admin"));
+    }
+
     /** Changes the lists for a restored store, whose revisions have another incarnation. */
     void expectIncarnation(long incarnation) throws IOException {
         Path requests = directory.resolve("requests");
@@ -86,7 +133,7 @@ record ReleasedArchive(Path directory) {
 
     /** Returns the keys whose deadline was near when the store was killed. */
     List<byte[]> overdue() throws IOException {
-        return list("overdue", " ").stream()
+        return listOfDeadlines("overdue").stream()
                 .map(fields -> HexFormat.of().parseHex(fields[0]))
                 .toList();
     }
@@ -102,7 +149,7 @@ record ReleasedArchive(Path directory) {
                 deadlines.put(fields[0], 0L);
             }
         }
-        for (String[] fields : list("deadlines", " ")) {
+        for (String[] fields : listOfDeadlines("deadlines")) {
             deadlines.put(fields[0], Long.valueOf(fields[1]));
         }
         return deadlines;
@@ -154,6 +201,7 @@ record ReleasedArchive(Path directory) {
     private void checkContents(Map<String, byte[]> entries, boolean again, Set<String> hidden) throws IOException {
         Map<String, byte[]> found = new TreeMap<>(entries);
         byte[] added = found.remove(HexFormat.of().formatHex(NEW));
+        found.keySet().removeIf(key -> key.startsWith(HexFormat.of().formatHex(NewestFormats.PREFIX.getBytes(UTF_8))));
         if (again) {
             assertThat(added).as("what was written the last time").isEqualTo(NEW);
         }
@@ -169,7 +217,7 @@ record ReleasedArchive(Path directory) {
         assertThat(found.keySet()).as("keys that nobody wrote").isEmpty();
     }
 
-    /** True for the servers of 0.3.0 and later, which have every Redis type. */
+    /** True for the servers from level 5 on, which have Redis collections. */
     boolean hasRedisKeys() {
         return Files.exists(directory.resolve("redis"));
     }
@@ -177,6 +225,13 @@ record ReleasedArchive(Path directory) {
     /** True for the servers of 0.4.0 and later, which have the {@link ReleasedAdditions} and a {@link ReleasedMove}. */
     boolean hasAdditions() {
         return Files.exists(directory.resolve("fields"));
+    }
+
+    /** Returns the options of a patient client that may do everything. */
+    ClientOptions clientOptions() throws IOException {
+        return ClientOptions.defaults()
+                .withRetryFor(Duration.ofSeconds(Program.PATIENCE_SECONDS))
+                .withSecret(hasUsers() ? admin() : null);
     }
 
     /** Returns the secret of an administrator. */

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import dev.varve.client.ClientOptions;
 import dev.varve.client.KeyValue;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
@@ -28,7 +27,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Checks servers that run on the data of a {@link ReleasedArchive} of version 0.2.0 or later. */
+/** Checks servers that run on the data of a {@link ReleasedArchive}. */
 final class ReleasedServers {
 
     private ReleasedServers() {}
@@ -36,11 +35,16 @@ final class ReleasedServers {
     /** Starts a server on the folder {@code data} of a directory, and checks it. Then kills it, and does so again. */
     static void checkTwice(Path home, ReleasedArchive archive) throws Exception {
         int redisPort = FreePort.find();
-        for (boolean again : new boolean[] {false, true}) {
-            try (ServerProcess server = server(home, redisPort)) {
-                check(server.start(), redisPort, archive, again);
-            }
+        try (ServerProcess server = server(home, redisPort)) {
+            checkTwice(server, redisPort, archive);
         }
+    }
+
+    /** The same for a server that is not started yet. It runs afterwards. */
+    static void checkTwice(ServerProcess server, int redisPort, ReleasedArchive archive) throws Exception {
+        check(server.start(), redisPort, archive, false);
+        server.kill();
+        check(server.start(), redisPort, archive, true);
     }
 
     /** Returns a server for the folder {@code data} of a directory. It is not started yet. */
@@ -62,11 +66,19 @@ final class ReleasedServers {
         return new ClusterProcesses(directory, names, List.of("--memory=40MiB"), (from, to, port) -> port, withRedis);
     }
 
-    /** Checks one server through its ports, and writes something new. */
+    /** Compares the replicas of all nodes, as {@code varve cluster verify} does. */
+    static void checkReplicas(VarveClient admin) {
+        assertThat(admin.document("POST", "/v1/cluster/compare", null, null).text())
+                .startsWith("{\"equal\":true");
+    }
+
+    /**
+     * Checks one server through its ports. It must reach the highest level, and take the {@link NewestFormats}.
+     *
+     * @param again whether an earlier check has written to its store
+     */
     static void check(ServerProcess server, int redisPort, ReleasedArchive archive, boolean again) throws Exception {
-        String admin = archive.admin();
-        try (VarveClient client = VarveClient.connect(
-                        server.url(), ClientOptions.defaults().withSecret(admin));
+        try (VarveClient client = VarveClient.connect(server.url(), archive.clientOptions());
                 HttpClient http = HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
                         .build();
@@ -74,8 +86,11 @@ final class ReleasedServers {
             for (byte[] key : archive.overdue()) {
                 server.await("overdue keys have ended", Duration.ofMillis(50), () -> client.get(key) == null);
             }
-            for (String[] request : archive.list("requests", "\t")) {
-                repeat(http, server, request);
+            if (archive.hasUsers()) {
+                assertThat(redis.call("AUTH", archive.admin())).isEqualTo("+OK");
+                for (String[] request : archive.list("requests", "\t")) {
+                    repeat(http, server, request);
+                }
             }
             Map<String, byte[]> entries = new HashMap<>();
             try (RangeReader range = client.entries(RangeQuery.prefix(new byte[0]))) {
@@ -84,7 +99,6 @@ final class ReleasedServers {
                 }
             }
             archive.checkContents(entries, again);
-            assertThat(redis.call("AUTH", admin)).isEqualTo("+OK");
             checkDeadlines(redis, archive);
             if (archive.hasRedisKeys()) {
                 archive.checkRedisKeys(RedisContents.read(redis, "types/*"));
@@ -97,7 +111,12 @@ final class ReleasedServers {
                 ReleasedAdditions.check(server, client, redis, archive);
             }
             String added = new String(NEW, ISO_8859_1);
-            assertThat(redis.call("SETRANGE", added, "0", added)).isEqualTo(":" + NEW.length); // Needs level 3.
+            assertThat(redis.call("SETRANGE", added, "0", added)).isEqualTo(":" + NEW.length);
+            if (!again) {
+                NewestFormats.write(redis);
+            }
+            NewestFormats.awaitHighestLevel(server, client);
+            NewestFormats.check(redis);
         }
     }
 
@@ -132,7 +151,9 @@ final class ReleasedServers {
                 offsetsMillis.accept(found - listed.getValue());
             }
         }
-        assertThat(offsetsMillis.getMax()).isCloseTo(offsetsMillis.getMin(), within(TimeUnit.MINUTES.toMillis(5)));
+        if (archive.hasDeadlines()) {
+            assertThat(offsetsMillis.getMax()).isCloseTo(offsetsMillis.getMin(), within(TimeUnit.MINUTES.toMillis(5)));
+        }
     }
 
     /** Sends a request of the list, and compares the answer. */

@@ -12,7 +12,6 @@ import dev.varve.backup.restore.NewCluster;
 import dev.varve.backup.restore.Restore;
 import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
-import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
@@ -95,10 +94,10 @@ abstract class ReleasedShardsFixture {
                     NAMES.forEach(name -> cluster.node(name).kill());
                 }
             }
-            ReleasedMove.finish(cluster.node("n2"), redisPort("n2"), archive);
-            assertThat(client.document("POST", "/v1/cluster/compare", null, null)
-                            .text())
-                    .startsWith("{\"equal\":true");
+            if (archive.hasAdditions()) {
+                ReleasedMove.finish(cluster.node("n2"), redisPort("n2"), archive);
+            }
+            ReleasedServers.checkReplicas(client);
         }
     }
 
@@ -157,10 +156,7 @@ abstract class ReleasedShardsFixture {
         for (String node : nodes) {
             redisPorts.put(node, FreePort.find());
         }
-        return ReleasedServers.cluster(home, redisPorts)
-                .connectWith(ClientOptions.defaults()
-                        .withRetryFor(Duration.ofSeconds(Program.PATIENCE_SECONDS))
-                        .withSecret(archive.admin()));
+        return ReleasedServers.cluster(home, redisPorts).connectWith(archive.clientOptions());
     }
 
     private int redisPort(String node) {

@@ -16,10 +16,7 @@ import dev.varve.backup.tasks.TaskContext;
 import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.io.StoreFile;
-import dev.varve.storage.manifest.Manifest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -57,8 +54,8 @@ class ReleasedStoresBackupTest {
 
     @ParameterizedTest
     @CsvSource({
-        "0.1.0/server, server",
-        "0.1.0/cluster, n1 n2 n3",
+        "0.1.0/server, server/data",
+        "0.1.0/cluster, n1/data n2/data n3/data",
         "0.2.0/server, server/data",
         "0.2.0/cluster, n1/data n2/data n3/data",
         "0.3.0/server, server/data",
@@ -83,7 +80,7 @@ class ReleasedStoresBackupTest {
                 .orElseThrow();
         try (Store store = EmbeddedStore.open(newest.data, StoreOptions.defaults(), newest.environment)) {
             archive.checkContents(store, false);
-            if (!name.startsWith("0.1.0")) {
+            if (archive.hasUsers()) {
                 assertThat(newest.result.users()).isPositive();
                 archive.deadlines()
                         .forEach((key, deadline) -> assertThat(
@@ -94,10 +91,8 @@ class ReleasedStoresBackupTest {
                                 .isEqualTo(deadline != 0));
             }
         }
-        if (archive.hasRedisKeys()) {
-            archive.expectIncarnation(newest.result.incarnation());
-            ReleasedServers.checkTwice(Objects.requireNonNull(newest.data.getParent()), archive);
-        }
+        archive.expectIncarnation(newest.result.incarnation());
+        ReleasedServers.checkTwice(Objects.requireNonNull(newest.data.getParent()), archive);
     }
 
     @ParameterizedTest
@@ -134,13 +129,8 @@ class ReleasedStoresBackupTest {
     }
 
     private static Environment aDayAfterTheFounding(Path data) throws IOException {
-        Environment system = Environment.system();
-        FileName name =
-                Manifest.find(FileName.parseAll(system.files().list(data))).orElseThrow();
-        try (StoreFile file = system.files().openForRead(data.resolve(name.toString()))) {
-            long founded = Manifest.scan(file, name).state().identity().createdMicros();
-            return ReleasedArchive.aDayAfter(Instant.ofEpochMilli(founded / 1000));
-        }
+        long founded = ReleasedArchive.manifest(data).identity().createdMicros();
+        return ReleasedArchive.aDayAfter(Instant.ofEpochMilli(founded / 1000));
     }
 
     /** Returns name, modification time, size and checksum of a directory and of everything in it. */

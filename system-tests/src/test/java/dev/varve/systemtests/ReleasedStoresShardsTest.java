@@ -7,18 +7,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.client.BatchResult;
 import dev.varve.client.Change;
 import dev.varve.client.Changes;
-import dev.varve.client.ClientOptions;
 import dev.varve.client.Entry;
-import dev.varve.client.KeyValue;
 import dev.varve.client.PutOptions;
-import dev.varve.client.RangeQuery;
-import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -47,7 +42,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(300)
 class ReleasedStoresShardsTest {
 
-    private static final String FIRST_VERSION = "0.1.0";
     private static final int WRITES_PER_STAGE = 10;
 
     /** The load increments these in one batch. They lie below and above all released keys. */
@@ -71,16 +65,16 @@ class ReleasedStoresShardsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {FIRST_VERSION, "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"})
+    @ValueSource(strings = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"})
     void aReleasedClusterBecomesShardedUnderLoad(String version) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(version + "/cluster", directory);
-        boolean isFirst = version.equals(FIRST_VERSION);
-        ClientOptions options = ClientOptions.defaults()
-                .withRetryFor(Duration.ofSeconds(Program.PATIENCE_SECONDS))
-                .withSecret(isFirst ? null : archive.list("admin", " ").getFirst()[0]);
-        try (ClusterProcesses cluster = cluster(isFirst).connectWith(options);
+        for (String name : NAMES) {
+            redisPorts.put(name, FreePort.find());
+        }
+        try (ClusterProcesses cluster =
+                        ReleasedServers.cluster(directory, redisPorts).connectWith(archive.clientOptions());
                 VarveClient client = cluster.start().client("n1")) {
-            check(cluster, "n1", archive, isFirst, false);
+            check(cluster, "n1", archive, false);
             List<String> tags = tags(client);
             Entry upper = Objects.requireNonNull(client.getEntry(bytes(keyAt(archive, 0.9))));
 
@@ -100,40 +94,14 @@ class ReleasedStoresShardsTest {
                             .ifRevision(upper.key(), Objects.requireNonNull(upper.revision()))
                             .delete(bytes(COUNTERS.getFirst())));
             for (String name : NAMES) {
-                check(cluster, name, archive, isFirst, true);
+                check(cluster, name, archive, true);
             }
-            assertThat(client.document("POST", "/v1/cluster/compare", null, null)
-                            .text())
-                    .startsWith("{\"equal\":true");
+            ReleasedServers.checkReplicas(client);
         }
     }
 
-    /** The stores of the first version lie directly in the directories of their nodes. */
-    private ClusterProcesses cluster(boolean isFirst) throws IOException {
-        for (String name : NAMES) {
-            redisPorts.put(name, FreePort.find());
-            if (isFirst) {
-                Path store = Files.move(directory.resolve(name), directory.resolve("store"));
-                Files.move(store, Files.createDirectory(directory.resolve(name)).resolve("data"));
-            }
-        }
-        return ReleasedServers.cluster(directory, redisPorts);
-    }
-
-    private void check(ClusterProcesses cluster, String name, ReleasedArchive archive, boolean isFirst, boolean again)
-            throws Exception {
-        if (!isFirst) {
-            ReleasedServers.check(cluster.node(name), Objects.requireNonNull(redisPorts.get(name)), archive, again);
-            return;
-        }
-        Map<String, byte[]> entries = new HashMap<>();
-        try (VarveClient client = cluster.client(name);
-                RangeReader range = client.entries(RangeQuery.prefix(new byte[0]))) {
-            for (KeyValue entry = range.next(); entry != null; entry = range.next()) {
-                entries.put(HexFormat.of().formatHex(entry.key()), entry.value());
-            }
-        }
-        archive.checkContents(entries, false);
+    private void check(ClusterProcesses cluster, String name, ReleasedArchive archive, boolean again) throws Exception {
+        ReleasedServers.check(cluster.node(name), Objects.requireNonNull(redisPorts.get(name)), archive, again);
     }
 
     /** Returns each key with its type, size and revision. */

@@ -65,7 +65,7 @@ class ReleasedStoresTest {
     void theStoreOfASingleServerIsWhole() throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack("0.1.0/server", directory);
         for (boolean again : new boolean[] {false, true}) {
-            Store store = Store.open(directory.resolve("server"), StoreOptions.defaults());
+            Store store = Store.open(directory.resolve("server/data"), StoreOptions.defaults());
             try (ServedStore served = new StandaloneStore(store, "server", threads)) {
                 check(served, archive, again);
             }
@@ -111,7 +111,7 @@ class ReleasedStoresTest {
                         ClusterOptions.CATCH_UP_BYTES_PER_SECOND_DEFAULT,
                         false,
                         false),
-                directory.resolve(node),
+                directory.resolve(node + "/data"),
                 StoreOptions.defaults(),
                 Environment.system(),
                 threads,
