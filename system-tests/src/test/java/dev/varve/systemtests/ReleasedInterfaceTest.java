@@ -24,23 +24,22 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.FieldSource;
 
 /**
- * What the released versions offered to programs and dashboards is still there. The lists are in {@code released}; a
- * line may never be taken out of them. A test of module {@code cli} does the same for commands and options, and
- * {@link ReleasedShardsInterfaceTest} for what needs shards.
+ * What the last release offered to programs and dashboards is still there. {@link ReleasedLists} has its requests,
+ * replies and metrics, and {@link ReleasedPrograms} its Java calls. A test of module {@code cli} does the same for
+ * commands and options, and {@link ReleasedShardsInterfaceTest} for what needs shards.
  */
+@Timeout(300)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ReleasedInterfaceTest {
 
-    /** The versions that have a folder with what they added. */
-    static final List<String> VERSIONS = List.of("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
-
     private static ServerProcess server;
     private static int redisPort;
+    private static SelfSignedCertificate tls;
+    private static ReleasedPrograms programs;
 
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
@@ -48,10 +47,10 @@ class ReleasedInterfaceTest {
     @TempDir
     private Path directory;
 
-    /** Starts a cluster of one node. It has a certificate for the sake of its metric, and also takes plain requests. */
+    /** Starts a cluster of one node. It has a certificate, and also takes plain requests. */
     @BeforeAll
     static void start(@TempDir Path home) throws Exception {
-        SelfSignedCertificate tls = SelfSignedCertificate.create(home);
+        tls = SelfSignedCertificate.create(home);
         redisPort = FreePort.find();
         server = new ServerProcess(
                 home,
@@ -64,7 +63,9 @@ class ReleasedInterfaceTest {
                 "--tls-cert=" + tls.certificate(),
                 "--tls-key=" + tls.key(),
                 "--insecure");
-        server.start();
+        server.launch();
+        programs = ReleasedPrograms.compile(home.resolve("classes"));
+        server.awaitReady();
     }
 
     @AfterAll
@@ -73,28 +74,72 @@ class ReleasedInterfaceTest {
     }
 
     @Test
-    void aProgramUsesAStoreAsBefore() {
-        assertThat(ReleasedProgram.embedded(directory.resolve("store"), directory.resolve("copy")))
-                .containsExactly("revisions 4", "b=2", "e=5", "c=3", "b=2", "a was 1", "TOO_LARGE");
-        assertThat(SecondReleasedProgram.embedded(directory.resolve("second")))
-                .containsExactly(
-                        "deadline true", "hits 5", "hits [6], repeated true", "condition 1", "hits=5", "NOT_A_NUMBER");
+    void theExamplesRunUnchanged() throws Exception {
+        assertThat(programs.run("FirstSteps", directory.resolve("planets"))).isEqualToNormalizingNewlines("""
+                pluto: not a planet
+                planet/3/earth: 12756 km
+                planet/4/mars: 6792 km
+                """);
+        assertThat(programs.run("Inbox", directory.resolve("inbox"))).isEqualToNormalizingNewlines("""
+                before: 5, now: 6
+                newest: [one more, message 5 to Ada]
+                imported: 3
+                """);
     }
 
     @Test
-    void aProgramUsesTheClientAsBefore() {
-        assertThat(ReleasedProgram.remote(server.url()))
-                .containsExactly("gone", "program/b=2", "program/c=3", "not found");
-        assertThat(SecondReleasedProgram.remote(server.url()))
-                .containsExactly(
-                        "ttl true, revision true",
-                        "exists",
-                        "hits 5",
-                        "hits [6]",
-                        "3 keys, next second/b",
-                        "copied 3",
-                        "second/hits=5",
-                        "0 keys");
+    void theDocumentedCallsOfTheEmbeddedStoreRunUnchanged() throws Exception {
+        ReleasedArchive.unpack("0.6.0/server", directory);
+        assertThat(programs.run("EmbeddedCalls", directory.resolve("server/data"), directory))
+                .isEqualToNormalizingNewlines("""
+                key: 1, none: null
+                hits: 1, updates: false, true
+                long value: 0
+                session=ann
+                change: session=ann
+                backup: true
+                copied: true
+                copy: 3
+                moved/list is a list of 2
+                collections: 2
+                wrong-type
+                chunked: true
+                wrong-type
+                """);
+    }
+
+    @Test
+    void theDocumentedCallsOfTheClientRunUnchanged() throws Exception {
+        String url = server.url().replace("http:", "https:");
+        assertThat(programs.run("ClientCalls", url, tls.certificate(), directory.resolve("value")))
+                .isEqualToNormalizingNewlines("""
+                a: 1, hits: 1, none: null
+                condition failed
+                refreshed: 2, expires: true
+                batch: [2], 5
+                page: 2 of 3, next: calls/b
+                calls/a=2
+                calls/b=3
+                calls/hits=5
+                revisions: true, true
+                stays: calls/a
+                watch: calls/w=1, connected: true
+                action: calls/w=2
+                follow: calls/w deleted, ended: false
+                copy: 1
+                position lost
+                from a file: 11, true
+                sizes: calls/a=streamed, []
+                types: calls/list is a list of 1, ttl null
+                refused: wrong-type
+                calls/list is a list of 1, ttl null, one of 2
+                calls/a=streamed
+                calls/list is a list of 1, ttl null
+                calls/a=streamed
+                calls/list has x
+                left: 0
+                unreachable
+                """);
     }
 
     @Test
@@ -124,23 +169,20 @@ class ReleasedInterfaceTest {
         }
     }
 
-    @ParameterizedTest
-    @FieldSource("VERSIONS")
-    void errorsHaveTheirCodesAndStatuses(String version) throws IOException {
+    @Test
+    void errorsHaveTheirCodesAndStatuses() throws IOException {
         assertThat(Stream.of(ErrorCode.values()).map(error -> error.status() + " " + error.code()))
-                .containsAll(released(version + "/errors.txt"));
+                .containsAll(released("errors.txt"));
     }
 
-    @ParameterizedTest
-    @FieldSource("VERSIONS")
-    void requestsGetTheAnswersThatTheyGot(String version) throws Exception {
-        ReleasedLists.checkRequests(http, server, version + "/http.txt", () -> {});
+    @Test
+    void requestsGetTheAnswersThatTheyGot() throws Exception {
+        ReleasedLists.checkRequests(http, server, "http.txt", () -> {});
     }
 
-    @ParameterizedTest
-    @FieldSource("VERSIONS")
-    void redisCommandsGetTheRepliesThatTheyGot(String version) throws IOException {
-        ReleasedLists.checkCommands(redisPort, version + "/redis.txt");
+    @Test
+    void redisCommandsGetTheRepliesThatTheyGot() throws IOException {
+        ReleasedLists.checkCommands(redisPort, "redis.txt");
     }
 
     private void headersMeanWhatTheyMeant(String url) throws Exception {

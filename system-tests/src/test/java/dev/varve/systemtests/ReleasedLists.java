@@ -22,8 +22,11 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Compares a server with the lists of requests, Redis commands and metrics in {@code released}. */
+/** Compares a server with the lists of requests, Redis commands and metrics of the last release. */
 final class ReleasedLists {
+
+    /** The last release. Its folder in {@code released} has the lists. */
+    static final String VERSION = "0.6.0";
 
     /** A word of a Redis command; single quotes hold one with spaces. */
     private static final Pattern WORD = Pattern.compile("'([^']*)'|\\S+");
@@ -47,7 +50,8 @@ final class ReleasedLists {
 
     /** Returns the lines of a list, without its comments. */
     static List<String> released(String list) throws IOException {
-        try (InputStream lines = Objects.requireNonNull(ReleasedLists.class.getResourceAsStream("/released/" + list))) {
+        try (InputStream lines =
+                Objects.requireNonNull(ReleasedLists.class.getResourceAsStream("/released/" + VERSION + "/" + list))) {
             return new String(lines.readAllBytes(), UTF_8)
                     .lines()
                     .filter(line -> !line.startsWith("#"))
@@ -55,7 +59,7 @@ final class ReleasedLists {
         }
     }
 
-    /** Sends the requests of a list, whose format {@code 0.2.0/http.txt} describes, and compares the answers. */
+    /** Sends the requests of a list, whose format {@code http.txt} describes, and compares the answers. */
     static void checkRequests(HttpClient http, ServerProcess server, String list, Runnable afterEach)
             throws IOException, InterruptedException {
         Map<String, String> variables = new HashMap<>();
@@ -111,10 +115,16 @@ final class ReleasedLists {
         return request.build();
     }
 
-    /** Sends the commands of a list on one connection, and compares the replies. */
+    /** Sends the commands of a list, and compares the replies. An empty line begins a new connection. */
     static void checkCommands(int redisPort, String list) throws IOException {
+        for (String commands : String.join("\n", released(list)).split("\n\n", -1)) {
+            checkConnection(redisPort, commands.lines().toList());
+        }
+    }
+
+    private static void checkConnection(int redisPort, List<String> lines) throws IOException {
         try (RedisConnection redis = new RedisConnection(redisPort)) {
-            for (String line : released(list)) {
+            for (String line : lines) {
                 String[] sides = line.split(" => ", -1);
                 String[] words = WORD.matcher(sides[0])
                         .results()

@@ -42,14 +42,12 @@ class ReleasedShardsInterfaceTest {
             ServerProcess node = cluster.node("n1");
             ShardChanges shards = new ShardChanges(client, node);
             cluster.start().awaitCaughtUp();
-            for (String version : List.of("0.4.0", "0.5.0")) {
-                ReleasedLists.checkRequests(
-                        http,
-                        node,
-                        version + "/shards-http.txt",
-                        () -> node.await("the shards are idle", Duration.ofMillis(50), () -> isIdle(shards.status())));
-            }
-            ReleasedLists.checkCommands(redisPort, "0.4.0/cluster-redis.txt");
+            ReleasedLists.checkRequests(
+                    http,
+                    node,
+                    "shards-http.txt",
+                    () -> node.await("the shards are idle", Duration.ofMillis(50), () -> isIdle(shards.status())));
+            ReleasedLists.checkCommands(redisPort, "cluster-redis.txt");
             node.await("a shard has load", Duration.ofMillis(100), () -> {
                 client.put(new byte[] {'a'}, new byte[0]);
                 return client.page("/metrics").text().contains("\nvarve_busiest_shard_request_rate{");
