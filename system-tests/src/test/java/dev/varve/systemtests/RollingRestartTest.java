@@ -18,7 +18,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -118,33 +117,11 @@ class RollingRestartTest {
             underLoad(cluster, () -> {
                 for (int round = 0; round < ROUNDS; round++) {
                     for (String name : ClusterProcesses.NAMES) {
-                        restart(cluster, name, () -> {});
+                        restart(cluster, name);
                     }
                 }
             });
             cluster.assertNoComplaints();
-        }
-    }
-
-    /** Nodes of an older version are upgraded one after the other, and then go back. Uses only what 0.1.0 has. */
-    @Test
-    @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
-    void noRequestFailsWhileNodesAreUpgradedAndGoBack() throws Exception {
-        TwoVersions versions = new TwoVersions(directory);
-        Path secret =
-                SelfSignedCertificate.writePrivate(directory.resolve("secret"), "known to nodes of both versions");
-        List<String> arguments = List.of("--memory=40MiB", "--cluster-secret-file=" + secret);
-        try (ClusterProcesses cluster = new ClusterProcesses(
-                        directory, ClusterProcesses.NAMES, arguments, (from, to, listened) -> listened, versions)
-                .start()) {
-            underLoad(cluster, () -> {
-                for (String name : ClusterProcesses.NAMES) {
-                    restart(cluster, name, () -> versions.upgrade(name));
-                }
-                for (String name : ClusterProcesses.NAMES) {
-                    restart(cluster, name, () -> versions.downgrade(name));
-                }
-            });
         }
     }
 
@@ -153,10 +130,9 @@ class RollingRestartTest {
         void run() throws Exception;
     }
 
-    private void restart(ClusterProcesses cluster, String name, Work whileStopped) throws Exception {
+    private void restart(ClusterProcesses cluster, String name) throws Exception {
         int before = requests.get();
         assertThat(cluster.node(name).stop()).as(name + " stops in order").isZero();
-        whileStopped.run();
         cluster.node(name).start();
         cluster.awaitWhole();
         cluster.node(name).await("requests after the restart of " + name, () -> requests.get() > before + 100);

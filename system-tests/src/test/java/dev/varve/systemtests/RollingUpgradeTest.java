@@ -4,7 +4,6 @@ import static dev.varve.systemtests.ClusterProcesses.NAMES;
 import static dev.varve.systemtests.JobQueue.served;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.restore.Moment;
 import dev.varve.client.BatchResult;
@@ -12,7 +11,6 @@ import dev.varve.client.Change;
 import dev.varve.client.Changes;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.PutOptions;
-import dev.varve.client.RefusedException;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -44,8 +42,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -57,8 +53,9 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Upgrades three nodes from 0.2.0 or later, one after the other, and takes them back in the same way. The cluster has
- * users, and TLS on all ports. Each restarted node first follows and then leads, so every mix of versions occurs.
+ * Upgrades three nodes from 0.6.0, one after the other, with {@code --max-level 9}, and takes them back in the same
+ * way. Then they are upgraded without the option, and the cluster must reach the highest level by itself. It has users,
+ * and TLS on all ports. Each restarted node first follows and then leads, so every mix of versions occurs.
  *
  * <p>Meanwhile Java and Redis clients write through all nodes, and watches follow them. Each write adds 1 to the
  * writer's counter and stores a key of its own, atomically. So a lost write is a missing key, and a doubled write is a
@@ -67,27 +64,18 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>The clients run at full {@link Pace} while a node stops, the leader changes or a shard is split, and after each
  * of these steps and each start.
  *
- * <p>From 0.3.0 on, a {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops.
+ * <p>A {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops. Each mix of
+ * versions changes a library of functions, a quota, a field that expires and a chunked string. It invites and removes a
+ * node, and compares the replicas.
  *
- * <p>From 0.4.0 on, each mix of versions also changes a library of functions, a quota and a field that expires. It
- * invites and removes a node, and compares the replicas. From 0.5.0 on, it uploads and edits a chunked string.
+ * <p>With {@code -Dvarve.upgrade.level=N}, the first node holds the old cluster at that level until it is upgraded. The
+ * level must then rise to 9 under the load, while the two other nodes are old.
  *
- * <p>A cluster of 0.4.0 or later must keep its level without {@code --max-level}. Earlier ones get that option.
- *
- * <p>In the end the nodes are upgraded again without the option. A cluster of 0.2.0 takes a higher level then, and the
- * queues begin. A cluster of 0.4.0 or later is raised to the highest level of the present version.
- *
- * <p>With {@code -Dvarve.upgrade.shards=true}, shards are enabled under the same load, and split inside the keys of
- * writers and queues. No subscriber may lose its connection by that. A version from 0.4.0 on does this before the
- * upgrade. Each restarted node then also leads a shard, and mixed versions split further shards. With an earlier
- * version, shards must be refused while a node is too old, and are enabled at the end.
- *
- * <p>A cluster of 0.4.0 that had shards keeps its level, although they are small and the balancer runs. A merge is
- * refused while one node is old. Afterwards it works, and raises the level. From 0.5.0 on, mixed versions merge shards,
- * once under an old and once under an upgraded leader of the root, and delete the retired ones.
- *
- * <p>If the cluster had shards, {@code backup run} of the older version archives the upgrade and the way back, and that
- * of the present version continues its repository. Both parts must restore.
+ * <p>With {@code -Dvarve.upgrade.shards=true}, the old cluster enables shards under the load, and splits them inside
+ * the keys of writers and queues. No subscriber may lose its connection by that. Each restarted node also leads a
+ * shard. Mixed versions split further shards, and merge some under an old and under an upgraded leader of the root.
+ * The old {@code backup run} archives the upgrade and the way back, and the present one continues its repository. Both
+ * parts must restore.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -99,6 +87,12 @@ class RollingUpgradeTest {
     private static final int UPLOAD_BYTES = (8 << 20) + 1;
     private static final String LAST_KEY = "app/last";
     private static final String HOT = "hot";
+    private static final int OLDER_LEVEL = 9;
+    private static final int FIRST_LEVEL = Integer.getInteger("varve.upgrade.level", OLDER_LEVEL);
+
+    /** The lowest level at which the older version takes the commands of the queues. */
+    private static final int QUEUES_LEVEL = 5;
+
     private static final boolean SHARDS = Boolean.getBoolean("varve.upgrade.shards");
     private static final List<String> BOUNDARIES =
             List.of("app/java-n2/c", "@redis-db/3/jobs/n1/e", "app/redis-n3/c", "@redis-db/3/jobs/n3/p");
@@ -106,8 +100,6 @@ class RollingUpgradeTest {
     /** The keys of the splits while one node is upgraded, while two and three are, and after the last upgrade. */
     private static final List<String> LATER_BOUNDARIES =
             List.of("app/java-n1/c", "app/redis-n1/c", "app/redis-n2/c", "@redis-db/3/jobs/n2/p");
-
-    private static final Pattern LEVEL = Pattern.compile("\"level\":(\\d+)");
 
     @TempDir
     private Path directory;
@@ -122,9 +114,6 @@ class RollingUpgradeTest {
 
     private final List<JobQueue> queues = new ArrayList<>();
     private final Pace pace = new Pace();
-
-    /** The highest level of the older version. */
-    private int olderLevel;
 
     private boolean isSharded;
     private int libraries;
@@ -155,6 +144,7 @@ class RollingUpgradeTest {
             redisPorts.put(name, FreePort.find());
         }
         versions = new TwoVersions(directory);
+        versions.downgrade("n1", "--max-level=" + FIRST_LEVEL);
         ClusterProcesses.Starter withRedis = (name, jvmOptions, arguments) -> versions.command(
                 name,
                 jvmOptions,
@@ -175,14 +165,11 @@ class RollingUpgradeTest {
             cluster.node(name).launch();
         }
         awaitWhole();
-        olderLevel = level();
     }
 
-    /** A new cluster has the highest level of its version. Nodes of 0.2.0 do not report it. */
     private int level() {
         try (VarveClient admin = client("n1", adminSecret)) {
-            Matcher level = LEVEL.matcher(admin.page("/v1/cluster").text());
-            return level.find() ? Integer.parseInt(level.group(1)) : ClusterLevel.TRANSACTIONS;
+            return NewestFormats.level(admin);
         }
     }
 
@@ -215,36 +202,35 @@ class RollingUpgradeTest {
             running.addAll(counting);
             running.addAll(watches);
             running.addAll(writing);
-            if (olderLevel >= ClusterLevel.REDIS) {
+            if (FIRST_LEVEL >= QUEUES_LEVEL) {
                 startQueues();
             }
             awaitWrites();
-            boolean shardsFirst = SHARDS && olderHasShards();
-            if (shardsFirst) {
+            if (SHARDS) {
                 shard();
                 spreadLeaders();
                 archive.startOlder();
                 await("n1", "the first backup", archive::hasBackup);
             }
+            assertThat(level()).as("the level before the upgrade").isEqualTo(FIRST_LEVEL);
             for (int i = 0; i < NAMES.size(); i++) {
                 restart(NAMES.get(i), true);
-                if (shardsFirst) {
+                if (SHARDS) {
                     split(LATER_BOUNDARIES.subList(i, i + 1));
                 }
             }
             for (String name : NAMES) {
                 restart(name, false);
-                if (isSharded && olderMerges() && name.equals(NAMES.getFirst())) {
+                if (SHARDS && name.equals(NAMES.getFirst())) {
                     mergeAt(LATER_BOUNDARIES.getFirst());
                 }
             }
-            Moment lastOlder = shardsFirst ? upgradeArchiver() : Moment.LATEST;
             upgradeForGood();
-            if (shardsFirst) {
+            Moment lastOlder = SHARDS ? upgradeArchiver() : Moment.LATEST;
+            awaitHighestLevel();
+            if (SHARDS) {
                 split(List.of(LATER_BOUNDARIES.getLast()));
                 merge();
-            } else if (SHARDS) {
-                shard();
             }
             stopped = true;
             finishQueues();
@@ -261,38 +247,28 @@ class RollingUpgradeTest {
                 writer.check(ClusterProcesses.entries(client, writer.prefix), changes);
             }
             System.out.printf("Each of %d watches has reported the same %,d changes%n", watches.size(), changes.size());
-            if (shardsFirst) {
+            if (SHARDS) {
                 checkArchive(lastOlder, ClusterProcesses.entries(client, "app/"));
             }
         }
         try (VarveClient admin = client("n1", adminSecret)) {
-            assertThat(admin.document("POST", "/v1/cluster/compare", null, null).text())
-                    .startsWith("{\"equal\":true");
+            ReleasedServers.checkReplicas(admin);
         }
-    }
-
-    /** The version that has brought shards has also brought functions, quotas and fields that expire. */
-    private boolean olderHasShards() {
-        return olderLevel >= ClusterLevel.MORE_REDIS;
-    }
-
-    /** The version that has brought merges has also brought chunked strings. */
-    private boolean olderMerges() {
-        return olderLevel >= ClusterLevel.VERSION_0_5;
     }
 
     private void restart(String name, boolean upgrade) throws Exception {
         System.out.println((upgrade ? "Upgrading " : "Taking back ") + name);
         stopUnderLoad(name);
-        if (upgrade && olderHasShards()) { // Nothing that such a version can do, and no background task, needs more.
-            versions.upgrade(name);
-        } else if (upgrade) {
-            versions.upgrade(name, "--max-level=" + olderLevel);
+        if (upgrade) {
+            versions.upgrade(name, "--max-level=" + OLDER_LEVEL);
         } else {
             versions.downgrade(name);
         }
         cluster.node(name).launch();
         awaitWhole();
+        if (queues.isEmpty()) {
+            startQueues();
+        }
         awaitWrites();
         changeUsers(name);
         awaitLeader(name);
@@ -301,14 +277,10 @@ class RollingUpgradeTest {
         }
         awaitWrites();
         changeUsers(next(name));
-        if (olderHasShards()) {
-            changeLibraryAndQuota(name);
-            changeMembersAndCompare(next(name));
-        }
-        if (olderMerges()) {
-            changeChunkedString(next(name));
-        }
-        assertThat(level()).as("the level, which must allow the way back").isEqualTo(olderLevel);
+        changeLibraryAndQuota(name);
+        changeMembersAndCompare(next(name));
+        changeChunkedString(next(name));
+        assertThat(level()).as("the level, which must allow the way back").isEqualTo(OLDER_LEVEL);
     }
 
     private void stopUnderLoad(String name) throws InterruptedException {
@@ -343,61 +315,23 @@ class RollingUpgradeTest {
 
     private void upgradeForGood() throws Exception {
         for (String name : NAMES) {
-            if (SHARDS && !olderHasShards() && name.equals(NAMES.getLast())) {
-                checkThatShardsAreRefused(name);
-            } else if (isSharded && olderMerges() && name.equals(NAMES.getLast())) {
+            if (SHARDS && name.equals(NAMES.getLast())) {
                 awaitLeader("n1");
                 mergeAt(LATER_BOUNDARIES.get(1));
-            } else if (isSharded && name.equals(NAMES.getLast())) {
-                checkThatMergesAreRefused(name);
             }
             System.out.println("Upgrading " + name + " for good");
             stopUnderLoad(name);
-            if (olderHasShards() && !isSharded) { // The load needs no newer level. With shards, a merge raises it.
-                versions.upgrade(name, "--min-level=" + ClusterLevel.HIGHEST);
-            } else {
-                versions.upgrade(name);
-            }
+            assertThat(level()).as("the level before the last old node is gone").isEqualTo(OLDER_LEVEL);
+            versions.upgrade(name);
             cluster.node(name).launch();
             awaitWhole();
         }
+    }
+
+    private void awaitHighestLevel() {
         System.out.println("Waiting for the level");
-        int expected = isSharded ? olderLevel : olderHasShards() ? ClusterLevel.HIGHEST : ClusterLevel.EXPIRY;
-        await("n1", "level " + expected, () -> level() >= expected);
-        if (queues.isEmpty()) {
-            startQueues();
-        }
+        pace.underLoad(() -> await("n1", "the highest level", () -> level() == ClusterLevel.HIGHEST));
         awaitWrites();
-    }
-
-    /** Asks an upgraded node while the old one leads, and again while it leads itself. */
-    private void checkThatShardsAreRefused(String old) {
-        for (String leader : List.of(old, "n1")) {
-            awaitLeader(leader);
-            try (VarveClient admin = client("n1", adminSecret)) {
-                assertThatThrownBy(() -> admin.change("POST", ShardChanges.ENABLE))
-                        .as("led by %s", leader)
-                        .isInstanceOf(RefusedException.class)
-                        .hasMessageContainingAll(old, "Upgrade all nodes first");
-                assertThat(new ShardChanges(admin, cluster.node("n1")).status().jobs())
-                        .isEmpty();
-            }
-            assertThat(level()).isLessThan(ClusterLevel.SHARDS);
-        }
-    }
-
-    private void checkThatMergesAreRefused(String old) {
-        for (String leader : List.of(old, "n1")) {
-            awaitLeader(leader);
-            try (VarveClient admin = client("n1", adminSecret)) {
-                String request = new ShardChanges(admin, cluster.node("n1")).mergeAt(BOUNDARIES.getFirst());
-                assertThatThrownBy(() -> admin.change("POST", request))
-                        .as("led by %s", leader)
-                        .isInstanceOf(RefusedException.class)
-                        .hasMessageContaining(old);
-            }
-            assertThat(level()).isEqualTo(olderLevel);
-        }
     }
 
     /** Merges shards that the older version has made, inside the keys of a writer and of a queue. */
@@ -405,28 +339,12 @@ class RollingUpgradeTest {
         List<Integer> subscriptions =
                 queues.stream().map(JobQueue::subscriptions).toList();
         try (VarveClient admin = client("n2", adminSecret)) {
-            ShardChanges shards = new ShardChanges(admin, cluster.node("n2"));
-            if (!olderMerges()) {
-                checkThatMergesWaitForTheLevel(shards);
-            }
             admin.change("POST", "/v1/shards/balancer?paused=true"); // It would merge all shards of the older version.
         }
         BOUNDARIES.subList(0, 2).forEach(this::mergeAt);
-        assertThat(level()).isGreaterThanOrEqualTo(ClusterLevel.VERSION_0_5);
         assertThat(queues.stream().map(JobQueue::subscriptions))
                 .as("connections of the subscribers")
                 .containsExactlyElementsOf(subscriptions);
-    }
-
-    private void checkThatMergesWaitForTheLevel(ShardChanges shards) {
-        await("n2", "the balancer says that its merges wait for the level", () -> {
-            ShardStatus.Balancer balancer = shards.status().balancer();
-            return balancer != null
-                    && balancer.obstacles().stream()
-                            .anyMatch(each -> each.cause().equals(ShardStatus.Obstacle.LEVEL));
-        });
-        assertThat(shards.status().jobs()).noneMatch(job -> job.kind().equals("merge"));
-        assertThat(level()).as("the level before the first merge").isEqualTo(olderLevel);
     }
 
     private void mergeAt(String key) {
@@ -437,12 +355,10 @@ class RollingUpgradeTest {
             pace.underLoad(() -> shards.merge(key));
             awaitWrites();
             assertThat(shards.status().shards()).hasSize(before - 1);
-            if (olderMerges()) {
-                await(
-                        "n2",
-                        "the retired shards are deleted",
-                        () -> shards.status().retired().isEmpty());
-            }
+            await(
+                    "n2",
+                    "the retired shards are deleted",
+                    () -> shards.status().retired().isEmpty());
         }
     }
 

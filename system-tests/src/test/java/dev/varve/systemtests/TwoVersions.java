@@ -9,7 +9,7 @@ import java.util.List;
 /**
  * Starts each node in an older version until it is upgraded, and then in the present one.
  *
- * @param directory holds a file for each upgraded node, since the command of a node is made only once
+ * @param directory holds files with each node's version and options, since its command is made only once
  */
 record TwoVersions(Path directory) implements ClusterProcesses.Starter {
 
@@ -18,16 +18,17 @@ record TwoVersions(Path directory) implements ClusterProcesses.Starter {
 
     /** Takes effect at the next start of the node, which gets these further options, and reads by a lease. */
     void upgrade(String name, String... options) throws IOException {
-        Files.writeString(mark(name), "--reads=lease " + String.join(" ", options));
+        Files.writeString(file(name, "upgraded"), "--reads=lease " + String.join(" ", options));
     }
 
-    /** Takes effect at the next start of the node. */
-    void downgrade(String name) throws IOException {
-        Files.delete(mark(name));
+    /** Takes effect at the next start of the node, which gets these further options. */
+    void downgrade(String name, String... options) throws IOException {
+        Files.deleteIfExists(file(name, "upgraded"));
+        Files.writeString(file(name, "older"), String.join(" ", options));
     }
 
-    private Path mark(String name) {
-        return directory.resolve(name + ".upgraded");
+    private Path file(String name, String version) {
+        return directory.resolve(name + "." + version);
     }
 
     @Override
@@ -35,9 +36,12 @@ record TwoVersions(Path directory) implements ClusterProcesses.Starter {
         List<String> command = new ArrayList<>(List.of(
                 "bash",
                 "-c",
-                "if [[ -e $0 ]]; then exec \"${@:3}\" $(<\"$0\"); else exec env VARVE_JAVA_OPTS=\"$2\" \"$1\" \"${@: -"
-                        + arguments.size() + "}\"; fi",
-                mark(name).toString(),
+                """
+                [[ ! -e $0.upgraded ]] || exec "${@:3}" $(<"$0.upgraded")
+                [[ ! -e $0.older ]] || options=$(<"$0.older")
+                exec env VARVE_JAVA_OPTS="$2" "$1" "${@: -%d}" $options
+                """.formatted(arguments.size()),
+                directory.resolve(name).toString(),
                 System.getProperty(OLDER),
                 String.join(" ", jvmOptions) + " -Dvarve.warm-up=false")); // The present version gets none either.
         command.addAll(Program.command(jvmOptions, arguments));

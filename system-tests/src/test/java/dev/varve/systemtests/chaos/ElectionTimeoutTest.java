@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Real nodes with {@code --election-timeout}. If {@code -Dvarve.upgrade.from} names the launcher of version 0.5.0 or
- * later, a node without that option runs that version.
+ * Real nodes with {@code --election-timeout}. If {@code -Dvarve.upgrade.from} names the launcher of the last
+ * release, a node without that option runs that version.
  */
 @Tag("proof")
 class ElectionTimeoutTest {
