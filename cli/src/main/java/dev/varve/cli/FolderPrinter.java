@@ -1,9 +1,12 @@
 package dev.varve.cli;
 
 import dev.varve.client.CollectionInfo;
-import dev.varve.protocol.JsonText;
+import dev.varve.client.EntryJson;
 import java.io.IOException;
+import java.io.StringWriter;
 import java.util.Map;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.ObjectWriteContext;
 
 /** Prints the folders and keys of one level as they arrive. For one thread; {@link #close} ends the list. */
 final class FolderPrinter {
@@ -54,19 +57,21 @@ final class FolderPrinter {
     }
 
     private String json(FolderReader.Child child) {
-        StringBuilder json = new StringBuilder("{");
-        child.fields().forEach((name, value) -> {
-            if (!keysOnly || name.startsWith("key") || name.startsWith("prefix")) {
-                JsonText.quote(json.append(json.length() > 1 ? "," : ""), name);
-                json.append(':');
-                if (value instanceof String text) {
-                    JsonText.quote(json, text);
-                } else {
-                    json.append(value);
+        StringWriter text = new StringWriter();
+        try (JsonGenerator json = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), text)) {
+            json.writeStartObject();
+            child.fields().forEach((name, value) -> {
+                if (!keysOnly || name.startsWith("key") || name.startsWith("prefix")) {
+                    if (value instanceof Long number) {
+                        json.writeNumberProperty(name, number);
+                    } else {
+                        json.writeStringProperty(name, (String) value);
+                    }
                 }
-            }
-        });
-        return Printable.json(json.append('}').toString());
+            });
+            json.writeEndObject();
+        }
+        return Printable.json(text.toString());
     }
 
     void close() throws IOException {

@@ -22,18 +22,18 @@ public record Problem(ErrorCode code, String detail, String remedy, int conditio
 
     /** Encodes the problem as JSON in UTF-8, followed by a newline. */
     public byte[] toJson() {
-        StringBuilder json = new StringBuilder(256);
-        json.append("{\"type\":\"urn:varve:error:").append(code.code());
-        json.append("\",\"title\":\"").append(code.title());
-        json.append("\",\"status\":").append(code.status());
+        return JsonWriter.line(this::write).getBytes(StandardCharsets.UTF_8);
+    }
+
+    private void write(JsonWriter json) {
+        json.text("type", "urn:varve:error:" + code.code());
+        json.text("title", code.title());
+        json.number("status", code.status());
         if (condition >= 0) {
-            json.append(",\"condition\":").append(condition);
+            json.number("condition", condition);
         }
-        json.append(",\"code\":\"").append(code.code());
-        json.append("\",\"detail\":");
-        JsonText.quote(json, detail);
-        json.append(",\"remedy\":");
-        JsonText.quote(json, remedy);
-        return json.append("}\n").toString().getBytes(StandardCharsets.UTF_8);
+        json.text("code", code.code());
+        json.text("detail", detail);
+        json.text("remedy", remedy);
     }
 }

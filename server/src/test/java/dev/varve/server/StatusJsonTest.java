@@ -91,7 +91,7 @@ class StatusJsonTest {
                 {"id":"a","http":"h:1","role":"leader","voter":true,"learner":false,"reachable":true,\
                 "commitIndex":9,"appliedIndex":8,"lag":1,"trouble":null,"version":"0.3.0","maxLevel":2},\
                 {"id":"b","http":null,"role":"unknown","voter":false,"learner":true,"reachable":false,\
-                "commitIndex":0,"appliedIndex":0,"lag":9,"trouble":"\\"no\\"\\u000a","version":null,"maxLevel":null}],\
+                "commitIndex":0,"appliedIndex":0,"lag":9,"trouble":"\\"no\\"\\n","version":null,"maxLevel":null}],\
                 "certificates":[{"id":"a","port":"http","expires":"2031-02-03T04:05:06Z","expired":false},\
                 {"id":"a","port":"raft","expires":"2031-02-03T04:05:06Z","expired":true}],\
                 "awaited":[{"id":"c","learner":true}]}
