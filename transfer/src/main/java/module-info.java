@@ -8,6 +8,7 @@ module dev.varve.transfer {
     requires dev.varve.storage;
     requires com.github.luben.zstd_jni;
     requires org.apache.commons.compress;
+    requires org.apache.commons.io;
     requires static com.google.errorprone.annotations;
     requires static transitive org.jspecify;
 

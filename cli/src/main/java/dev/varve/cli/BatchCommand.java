@@ -5,8 +5,10 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.text.TextInput;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -92,8 +94,8 @@ final class BatchCommand implements Callable<Integer> {
         if (!isStream) {
             checkSize(Files.size(Path.of(file)) / 2); // In UTF-16 it takes twice the space.
         }
-        try (TextInput in = isStream ? new TextInput("standard input", console.in()) : TextInput.open(Path.of(file))) {
-            byte[] object = in.readNBytes(JSON_BYTES_MAX + 1);
+        try (InputStream in = isStream ? console.in() : Files.newInputStream(Path.of(file))) {
+            byte[] object = new TextInput(isStream ? "standard input" : file, in).readNBytes(JSON_BYTES_MAX + 1);
             checkSize(object.length);
             return object;
         }
@@ -101,7 +103,7 @@ final class BatchCommand implements Callable<Integer> {
 
     private static void checkSize(long bytes) {
         if (bytes > JSON_BYTES_MAX) {
-            throw new Failure("The object exceeds " + Sizes.show(JSON_BYTES_MAX)
+            throw new Failure("The object exceeds " + ByteSizes.show(JSON_BYTES_MAX)
                     + ", the highest limit of a batch. Use 'varve import', which stores any number of entries.");
         }
     }

@@ -1,15 +1,17 @@
 package dev.varve.cli;
 
-import dev.varve.protocol.TextEncoding;
-import dev.varve.protocol.Utf8;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.text.TextInput;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /** Reads the files of secrets, keys and certificates. Errors name the option. */
 public final class CredentialFile {
@@ -26,13 +28,11 @@ public final class CredentialFile {
     }
 
     /**
-     * Like {@link #hidden}, but a file in UTF-8 keeps its byte order mark, and all keep their line ends. Nodes of all
-     * versions must read the same cluster secret from the same file.
+     * Like {@link #hidden}, but the text keeps its byte order mark and its line ends. Nodes of all versions must read
+     * the same cluster secret from the same file.
      */
     public static String hiddenVerbatim(String option, Path file) {
-        byte[] bytes = bytes(option, file);
-        String utf8 = Utf8.decode(bytes);
-        String text = checked(option, file, utf8 != null ? utf8 : TextEncoding.decode(bytes));
+        String text = read(option, file, true);
         checkHidden(option, file);
         return text;
     }
@@ -52,27 +52,20 @@ public final class CredentialFile {
         }
     }
 
-    /** A file of certificates, or of a client's secret, in a {@link TextEncoding}. Its lines end in {@code \n}. */
+    /** A file of certificates, or of a client's secret, as {@link TextInput} reads it. Its lines end in {@code \n}. */
     public static String text(String option, Path file) {
-        return checked(option, file, TextEncoding.decode(bytes(option, file))).replace("\r\n", "\n");
+        return read(option, file, false).replace("\r\n", "\n");
     }
 
-    /** UTF-16 without a byte order mark is also valid UTF-8, with a zero byte beside each ASCII character. */
-    private static String checked(String option, Path file, @Nullable String text) {
-        if (text == null || text.indexOf(0) >= 0) {
-            throw new Usage("The file " + file + " of " + option + " is not a text file in UTF-8, or in UTF-16 with a"
-                    + " byte order mark. Save it as UTF-8.");
-        }
-        return text;
-    }
-
-    private static byte[] bytes(String option, Path file) {
-        try {
+    private static String read(String option, Path file, boolean keepsMark) {
+        try (InputStream in = Files.newInputStream(file)) {
             if (Files.size(file) > FILE_BYTES_MAX) {
                 throw new Usage("The file " + file + " of " + option + " has " + Files.size(file)
                         + " bytes, but at most " + FILE_BYTES_MAX + " are allowed. Is it the right file?");
             }
-            return Files.readAllBytes(file);
+            return new String(new TextInput("The file " + file + " of " + option, in, keepsMark).readAllBytes(), UTF_8);
+        } catch (TransferException e) {
+            throw new Usage(String.valueOf(e.getMessage()));
         } catch (NoSuchFileException e) {
             throw new Usage("The file " + file + " of " + option + " does not exist.");
         } catch (IOException e) {

@@ -1,5 +1,6 @@
 package dev.varve.cli;
 
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.follow.Display;
 import java.io.FilterInputStream;
@@ -141,7 +142,7 @@ public final class Progress implements Display.Task {
             @Override
             public void step(long bytes) {
                 if (bar != null && sum.addAndGet(bytes) % SHOWN_BYTES < bytes) {
-                    message(Sizes.show(sum.get()));
+                    message(ByteSizes.show(sum.get()));
                 }
             }
 

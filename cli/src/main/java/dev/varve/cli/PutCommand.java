@@ -6,6 +6,7 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.ValueSource;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.storage.io.ByteSizes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -134,7 +135,7 @@ final class PutCommand implements Callable<Integer> {
             long length = path != null && Files.isRegularFile(path) ? Files.size(path) : -1;
             if (length > Integer.MAX_VALUE) {
                 throw new Failure(
-                        "The file has " + Sizes.show(length) + ". No server stores a value of 2 GiB or more.");
+                        "The file has " + ByteSizes.show(length) + ". No server stores a value of 2 GiB or more.");
             }
             ValueSource source =
                     path != null && length > 0 ? () -> Files.newInputStream(path) : new PipedValue(start, in);

@@ -1,6 +1,5 @@
 package dev.varve.cli;
 
-import dev.varve.transfer.Wording;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -14,7 +13,6 @@ public final class Sizes implements ITypeConverter<Long> {
 
     private static final Pattern FORM = Pattern.compile("([0-9]{1,12})([kmgt]?)(i?b)?", Pattern.CASE_INSENSITIVE);
     private static final String UNITS = "kmgt";
-    private static final String[] NAMES = {"B", "KiB", "MiB", "GiB", "TiB"};
 
     @Override
     public Long convert(String text) {
@@ -29,21 +27,5 @@ public final class Sizes implements ITypeConverter<Long> {
         }
         throw new TypeConversionException(
                 "'" + text + "' is not a size. Use a number of bytes, or one with KiB, MiB or GiB, such as 8MiB");
-    }
-
-    /** A size for people, to the byte. */
-    public static String exact(long bytes) {
-        int unit = 0;
-        long size = bytes;
-        while (size >= 1024 && size % 1024 == 0 && unit < NAMES.length - 1) {
-            size /= 1024;
-            unit++;
-        }
-        return unit == 0 ? String.format(Locale.ROOT, "%,d bytes", size) : size + " " + NAMES[unit];
-    }
-
-    /** A size for people, with three digits or so. */
-    public static String show(long bytes) {
-        return Wording.size(bytes);
     }
 }

@@ -30,16 +30,7 @@ class ConvertersTest {
     }
 
     @Test
-    void sizesAreShownWithThreeDigits() {
-        assertThat(List.of(0L, 1023L, 1536L, 213L << 20, Long.MAX_VALUE).stream()
-                        .map(Sizes::show))
-                .containsExactly("0 B", "1023 B", "1.5 KiB", "213 MiB", "8388608 TiB");
-    }
-
-    @Test
-    void limitsAreShownAsTheyAre() {
-        assertThat(List.of(1L, 65_535L, 65_536L, 1L << 30, 4L << 40).stream().map(Sizes::exact))
-                .containsExactly("1 bytes", "65,535 bytes", "64 KiB", "1 GiB", "4 TiB");
+    void durationsAreShownAsTheyAre() {
         assertThat(List.of(1L, 1500L, 90_000L, 120_000L, 7_200_000L).stream()
                         .map(Duration::ofMillis)
                         .map(Durations::show))

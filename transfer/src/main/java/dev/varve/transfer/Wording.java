@@ -17,10 +17,8 @@ import java.util.regex.Pattern;
 import java.util.zip.ZipException;
 import tools.jackson.core.JacksonException;
 
-/** Sizes, durations and failures as messages show them. */
+/** Numbers, durations and failures as messages show them. */
 public final class Wording {
-
-    private static final String[] NAMES = {"B", "KiB", "MiB", "GiB", "TiB"};
 
     /** As in "Unexpected character ('x' (code 120))". */
     private static final Pattern CHARACTER_CODE = Pattern.compile("\\(('.{1,2}') \\(code [^)]*\\)\\)");
@@ -29,19 +27,6 @@ public final class Wording {
             Pattern.compile("((: was expecting)? \\((start marker|JSON String|not recognized)|: enable `).*");
 
     private Wording() {}
-
-    /** A size with three digits or so. */
-    public static String size(long bytes) {
-        double size = bytes;
-        int unit = 0;
-        while (size >= 1024 && unit < NAMES.length - 1) {
-            size /= 1024;
-            unit++;
-        }
-        return unit == 0 || size >= 100
-                ? "%.0f %s".formatted(size, NAMES[unit])
-                : String.format(Locale.ROOT, "%.1f %s", size, NAMES[unit]);
-    }
 
     /** A number with its noun, such as "1 key" or "1,200 keys". */
     public static String count(long number, String noun) {

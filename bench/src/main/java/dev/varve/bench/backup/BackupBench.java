@@ -10,6 +10,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
 import dev.varve.client.VarveClient;
+import dev.varve.storage.io.ByteSizes;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -84,12 +85,12 @@ public final class BackupBench implements Callable<Integer> {
         Commands.bounds("--seconds", seconds, 0, SECONDS_MAX);
         Commands.bounds("--replay-seconds", replaySeconds, 0, SECONDS_MAX);
         if (sizeBytes < SIZE_BYTES_MIN || sizeBytes > SIZE_BYTES_MAX) {
-            throw new Failure("--size is " + Sizes.exact(sizeBytes) + ", but must be between 1 MiB and 1 TiB.");
+            throw new Failure("--size is " + ByteSizes.exact(sizeBytes) + ", but must be between 1 MiB and 1 TiB.");
         }
         try (Processes processes = Processes.below(output.path(NAME))) {
             Map<String, String> facts = Machine.describe(processes.directory());
             facts.put("Java", Runtime.version().toString());
-            facts.put("data", Sizes.show(sizeBytes) + " in values of 1 KiB, which compress to half");
+            facts.put("data", ByteSizes.show(sizeBytes) + " in values of 1 KiB, which compress to half");
             BackupReport report = new BackupReport(facts, Machine.busyShare());
             measure(processes, report);
             output.publish(console, NAME, report.markdown(), report.json(), Map.of());

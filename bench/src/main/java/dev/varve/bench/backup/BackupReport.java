@@ -5,7 +5,7 @@ import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
 import dev.varve.bench.harness.Target;
-import dev.varve.cli.Sizes;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -78,7 +78,8 @@ final class BackupReport {
     }
 
     void addSizes(long storeBytes, long repositoryBytes) {
-        note("the restored store has " + Sizes.show(storeBytes) + ", the repository " + Sizes.show(repositoryBytes));
+        note("the restored store has " + ByteSizes.show(storeBytes) + ", the repository "
+                + ByteSizes.show(repositoryBytes));
     }
 
     void note(String line) {

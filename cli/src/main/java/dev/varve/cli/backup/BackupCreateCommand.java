@@ -17,8 +17,8 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -131,9 +131,9 @@ final class BackupCreateCommand implements Callable<Integer> {
             console.println("backup    " + backup.name());
             console.println("time      " + Times.show(backup.time()) + ", revision " + backup.clusterRevision());
             console.println("from      " + Reports.origin(backup) + " (" + Reports.text(backup.address()) + ")");
-            console.println("size      " + Sizes.show(backup.clusterSizeBytes()) + " in "
+            console.println("size      " + ByteSizes.show(backup.clusterSizeBytes()) + " in "
                     + Reports.count(backup.clusterFileCount(), "file"));
-            console.println("copied    " + Sizes.show(result.copiedBytes()) + " in "
+            console.println("copied    " + ByteSizes.show(result.copiedBytes()) + " in "
                     + Reports.count(result.copiedFiles(), "file") + ", in " + Reports.length(took));
         }
         console.out().flush();

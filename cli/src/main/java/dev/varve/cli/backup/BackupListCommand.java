@@ -15,7 +15,7 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
-import dev.varve.cli.Sizes;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.time.Instant;
@@ -142,7 +142,7 @@ final class BackupListCommand implements Callable<Integer> {
             state = Reports.count(restorable.damaged().size(), "object") + " damaged or missing";
         }
         console.println(catalog.repository().objects().location() + ": "
-                + Reports.count(catalog.backups().size(), "backup") + ", " + Sizes.show(sizeBytes) + " stored, "
+                + Reports.count(catalog.backups().size(), "backup") + ", " + ByteSizes.show(sizeBytes) + " stored, "
                 + (catalog.repository().isEncrypted() ? "encrypted, " : "")
                 + state);
         if (catalog.backups().isEmpty()) {
@@ -155,7 +155,7 @@ final class BackupListCommand implements Callable<Integer> {
                     backup.name().toString(),
                     Reports.age(backup.time(), now),
                     Reports.origin(backup),
-                    Sizes.show(backup.clusterSizeBytes()),
+                    ByteSizes.show(backup.clusterSizeBytes()),
                     restorable.spoiled().contains(backup.name()) ? "spoiled" : ""));
         }
         console.println("");

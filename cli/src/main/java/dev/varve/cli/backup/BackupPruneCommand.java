@@ -13,7 +13,7 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
-import dev.varve.cli.Sizes;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.time.Duration;
@@ -116,7 +116,7 @@ final class BackupPruneCommand implements Callable<Integer> {
         }
         if (!result.isEmpty()) {
             console.println(label + Reports.count(result.files(), "file") + " and "
-                    + Reports.count(result.pieces(), "piece") + " of the log, " + Sizes.show(result.sizeBytes()));
+                    + Reports.count(result.pieces(), "piece") + " of the log, " + ByteSizes.show(result.sizeBytes()));
         }
         String kept = yes ? "kept      " : "keep      ";
         console.println(kept + "the last " + Reports.length(keep.length()) + ", since " + Times.show(since));

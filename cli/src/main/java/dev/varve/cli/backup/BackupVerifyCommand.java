@@ -20,11 +20,11 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.cli.server.LogConfiguration;
 import dev.varve.client.VarveException;
 import dev.varve.storage.ScrubStatus;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -153,7 +153,7 @@ final class BackupVerifyCommand implements Callable<Integer> {
             console.println("open      after " + Reports.length(untilOpen));
         }
         if (scrub != null) {
-            console.println("scrubbed  " + Reports.count(scrub.files(), "file") + ", " + Sizes.show(scrub.bytes()));
+            console.println("scrubbed  " + Reports.count(scrub.files(), "file") + ", " + ByteSizes.show(scrub.bytes()));
         }
         console.println(
                 error == null
@@ -202,7 +202,8 @@ final class BackupVerifyCommand implements Callable<Integer> {
     }
 
     private void printText(Verification.Result result) throws IOException {
-        String read = "Read " + Reports.count(result.objects(), "object") + ", " + Sizes.show(result.sizeBytes()) + ".";
+        String read =
+                "Read " + Reports.count(result.objects(), "object") + ", " + ByteSizes.show(result.sizeBytes()) + ".";
         if (result.damage().isEmpty()) {
             console.println(read
                     + (result.passed()

@@ -11,6 +11,7 @@ import dev.varve.cli.Usage;
 import dev.varve.client.HostNames;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.Routes;
+import dev.varve.storage.io.ByteSizes;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
@@ -218,8 +219,8 @@ public final class BenchCommand implements Callable<Integer> {
             throw new Usage("--prefix takes letters, digits, '-', '.', '_', '~', '/' and ':' only.");
         }
         if (kind == Kind.BATCH && valueSize * batchSize > VALUE_BYTES_MAX) {
-            throw new Usage("A batch of " + batchSize + " values of " + Sizes.show(valueSize) + " exceeds "
-                    + Sizes.show(VALUE_BYTES_MAX) + ".");
+            throw new Usage("A batch of " + batchSize + " values of " + ByteSizes.show(valueSize) + " exceeds "
+                    + ByteSizes.show(VALUE_BYTES_MAX) + ".");
         }
     }
 

@@ -2,8 +2,8 @@ package dev.varve.cli.bench;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.OutputFormat;
-import dev.varve.cli.Sizes;
 import dev.varve.client.EntryJson;
+import dev.varve.storage.io.ByteSizes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -41,7 +41,8 @@ final class BenchReport {
                 measurement.rate(),
                 measurement.bodyBytes() == 0
                         ? ""
-                        : ", " + Sizes.show((long) (measurement.bodyBytes() / measurement.seconds())) + "/s received",
+                        : ", " + ByteSizes.show((long) (measurement.bodyBytes() / measurement.seconds()))
+                                + "/s received",
                 measurement.errorCount()));
         for (Map.Entry<String, Long> error : measurement.errors().entrySet()) {
             console.println(String.format(Locale.ROOT, "%,10d  %s", error.getValue(), error.getKey()));

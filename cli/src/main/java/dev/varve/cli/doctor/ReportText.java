@@ -4,11 +4,11 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.Printable;
-import dev.varve.cli.Sizes;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
+import dev.varve.storage.io.ByteSizes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -103,12 +103,12 @@ public final class ReportText {
             rows.add(List.of(
                     text(facts.node()),
                     text(facts.fileSystem()),
-                    share(facts.freeBytes(), facts.totalBytes(), Sizes::show),
+                    share(facts.freeBytes(), facts.totalBytes(), ByteSizes::show),
                     facts.syncMicros() == null
                             ? "no writes"
                             : String.format(Locale.ROOT, "%,.2f ms", facts.syncMicros() / 1e3),
                     share(facts.openFiles(), facts.openFilesMax(), count -> String.format(Locale.ROOT, "%,d", count)),
-                    share(facts.memoryBytes(), facts.machineMemoryBytes(), Sizes::show),
+                    share(facts.memoryBytes(), facts.machineMemoryBytes(), ByteSizes::show),
                     text(facts.directory())));
         }
         List<String> lines = new ArrayList<>();

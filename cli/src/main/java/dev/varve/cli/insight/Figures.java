@@ -1,8 +1,8 @@
 package dev.varve.cli.insight;
 
 import dev.varve.cli.Printable;
-import dev.varve.cli.Sizes;
 import dev.varve.protocol.ShownKey;
+import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
 import java.util.Locale;
 
@@ -23,7 +23,7 @@ public final class Figures {
     }
 
     static String bytes(double bytes) {
-        return Double.isNaN(bytes) ? UNKNOWN : Sizes.show(Math.round(bytes));
+        return Double.isNaN(bytes) ? UNKNOWN : ByteSizes.show(Math.round(bytes));
     }
 
     static String percent(double share) {

@@ -3,7 +3,6 @@ package dev.varve.cli.inspect;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.Keys;
 import dev.varve.storage.files.ShardDirectories;
@@ -24,6 +23,7 @@ import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.log.ValueSegmentScanner;
@@ -100,7 +100,8 @@ public final class InspectCommand implements Callable<Integer> {
         Findings findings = new Findings();
         try (StoreFile file = StoreFiles.open(parent == null ? path : parent, name, null)) {
             FileHeader header = StoreFiles.header(file, name);
-            console.println("file      " + name + ", " + Sizes.show(file.size()) + ", of store " + header.storeId());
+            console.println(
+                    "file      " + name + ", " + ByteSizes.show(file.size()) + ", of store " + header.storeId());
             switch (name.kind()) {
                 case LOG -> showSegment(file, name, findings);
                 case TABLE -> showTable(file, name, findings);
@@ -158,7 +159,7 @@ public final class InspectCommand implements Callable<Integer> {
         }
         for (ValueSegmentInfo info : state.values()) {
             console.println(
-                    "values    " + new FileName(FileKind.VALUES, info.id()) + "  " + Sizes.show(info.sizeBytes()));
+                    "values    " + new FileName(FileKind.VALUES, info.id()) + "  " + ByteSizes.show(info.sizeBytes()));
         }
         for (TableInfo table : state.tables()) {
             console.println(String.format(
@@ -167,7 +168,7 @@ public final class InspectCommand implements Callable<Integer> {
                             + " %d, keys %s to %s",
                     new FileName(FileKind.TABLE, table.id()),
                     state.level(table.id()),
-                    Sizes.show(table.sizeBytes()),
+                    ByteSizes.show(table.sizeBytes()),
                     table.entries(),
                     table.tombstones(),
                     table.rangeTombstones(),

@@ -5,7 +5,6 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Progress;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.insight.Figures;
 import dev.varve.client.EntryJson;
 import dev.varve.storage.files.ShardDirectories;
@@ -13,6 +12,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.manifest.ManifestState;
@@ -130,7 +130,7 @@ public final class VerifyCommand implements Callable<Integer> {
                 counts.entries,
                 counts.pointers,
                 counts.rangeTombstones));
-        console.println("verified " + Sizes.show(counts.bytes));
+        console.println("verified " + ByteSizes.show(counts.bytes));
         for (String note : findings.notes()) {
             console.println("note     " + note);
         }

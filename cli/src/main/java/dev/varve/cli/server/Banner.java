@@ -1,10 +1,10 @@
 package dev.varve.cli.server;
 
-import dev.varve.cli.Sizes;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreStats;
+import dev.varve.storage.io.ByteSizes;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
@@ -69,8 +69,8 @@ final class Banner {
                 "%s old; revision %,d; log %s; tables %s",
                 show(age),
                 stats.revision(),
-                Sizes.show(stats.logBytes()),
-                Sizes.show(stats.tableBytes()));
+                ByteSizes.show(stats.logBytes()),
+                ByteSizes.show(stats.tableBytes()));
     }
 
     private static String show(Duration age) {
@@ -84,7 +84,7 @@ final class Banner {
                 Locale.ROOT, "in %.2f s, %,d records replayed", stats.openNanos() / 1e9, stats.replayedRecords());
         return stats.cutBytes() == 0
                 ? opening
-                : opening + ", " + Sizes.show(stats.cutBytes()) + " of unacknowledged writes truncated";
+                : opening + ", " + ByteSizes.show(stats.cutBytes()) + " of unacknowledged writes truncated";
     }
 
     /** The URL to paste: a wildcard address is no address to connect to. */

@@ -4,6 +4,7 @@ import dev.varve.cli.Durations;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.server.RespOptions;
+import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -68,7 +69,8 @@ final class RedisSettings {
                         "--script-time-limit", scriptTime, Duration.ofMillis(1), SCRIPT_TIME_MAX, Durations::show),
                 scriptMemory == null
                         ? 0
-                        : Usage.unlessWithin("--script-memory-limit", scriptMemory, 1L << 20, 1L << 30, Sizes::show),
+                        : Usage.unlessWithin(
+                                "--script-memory-limit", scriptMemory, 1L << 20, 1L << 30, ByteSizes::show),
                 cluster);
     }
 }

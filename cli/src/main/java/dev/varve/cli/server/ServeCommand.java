@@ -18,6 +18,7 @@ import dev.varve.server.VarveServer;
 import dev.varve.storage.Compression;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -592,22 +593,23 @@ public final class ServeCommand implements Callable<Integer> {
      * gave the JVM, and what is left is for the filters of tables and for the JVM itself.
      */
     private StoreOptions divideMemory(long bytes, StoreOptions store, ServerOptions.Builder builder) {
-        Usage.unlessWithin("--memory", bytes, 1L, MEMORY_BYTES_MAX, Sizes::exact);
+        Usage.unlessWithin("--memory", bytes, 1L, MEMORY_BYTES_MAX, ByteSizes::exact);
         long largest = ServerOptions.largestBodyBytes(store);
         if (bytes < 2 * largest) {
-            throw new Usage("--memory is " + Sizes.show(bytes) + ", but must be at least " + Sizes.show(2 * largest)
-                    + ", twice the largest request. Increase it, or lower --max-value-bytes and --max-batch-bytes.");
+            throw new Usage(
+                    "--memory is " + ByteSizes.show(bytes) + ", but must be at least " + ByteSizes.show(2 * largest)
+                            + ", twice the largest request. Increase it, or lower --max-value-bytes and --max-batch-bytes.");
         }
         long heap = Runtime.getRuntime().maxMemory();
         long leastHeap = Math.max(LEAST_HEAP_BYTES, LEAST_HEAP_WRITES * Math.max(store.maxValueBytes(), maxBatch));
         if (heap > Math.max(bytes / 2, leastHeap + (leastHeap >> 4))) { // The JVM rounds the heap up.
-            console.say("--memory is " + Sizes.show(bytes) + ", but the heap of this JVM can grow to "
-                    + Sizes.show(heap) + ". Set -Xmx" + (Math.max(bytes * 3 / 8, leastHeap) >> 20)
+            console.say("--memory is " + ByteSizes.show(bytes) + ", but the heap of this JVM can grow to "
+                    + ByteSizes.show(heap) + ". Set -Xmx" + (Math.max(bytes * 3 / 8, leastHeap) >> 20)
                     + "m, or start the server with the launcher 'varve', which sets it.");
         }
         long least = Math.max(LEAST_MEMORY_BYTES, Math.ceilDiv((JVM_BYTES + leastHeap) * 8 / 5, 1 << 20) << 20);
         if (bytes < least) {
-            console.say("--memory is " + Sizes.show(bytes) + ", but the process can take more. The least value that"
+            console.say("--memory is " + ByteSizes.show(bytes) + ", but the process can take more. The least value that"
                     + " holds is --memory=" + (least >> 20) + "MiB"
                     + (least > LEAST_MEMORY_BYTES
                             ? ", or " + (LEAST_MEMORY_BYTES >> 20) + "MiB if --max-value-bytes and --max-batch-bytes"
@@ -631,7 +633,7 @@ public final class ServeCommand implements Callable<Integer> {
     }
 
     private static int bytes(String option, long size, long max) {
-        return Usage.unlessWithin(option, size, 1L, max, Sizes::exact).intValue();
+        return Usage.unlessWithin(option, size, 1L, max, ByteSizes::exact).intValue();
     }
 
     private static Duration timeout(String option, Duration timeout) {

@@ -12,6 +12,7 @@ import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardStatus;
+import dev.varve.storage.io.ByteSizes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Callable;
@@ -155,7 +156,8 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
         @Override
         public Integer call() throws IOException {
             if (maxShardBytes != null && maxShardBytes < 1 << 20) {
-                throw new Usage("--max-shard-size is " + Sizes.exact(maxShardBytes) + ", but must be at least 1MiB.");
+                throw new Usage(
+                        "--max-shard-size is " + ByteSizes.exact(maxShardBytes) + ", but must be at least 1MiB.");
             }
             return run(new ShardClient.Settings(
                     null, maxShardBytes, seconds("--replace-after", replaceAfter), seconds("--rest", rest)));

@@ -1,9 +1,9 @@
 package dev.varve.cli.shards;
 
 import dev.varve.cli.Printable;
-import dev.varve.cli.Sizes;
 import dev.varve.protocol.RecoveryCopy;
 import dev.varve.protocol.ShardRecovery;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -32,7 +32,7 @@ final class CopyReport {
         for (RecoveryCopy copy : all(planned)) {
             long sum = taken.getOrDefault(copy.node(), 0L) + copy.sizeBytes();
             if (copy.sizeBytes() > 0 && sum > copy.roomBytes()) {
-                String why = "its disk has only " + Sizes.show(copy.roomBytes()) + " for all copies";
+                String why = "its disk has only " + ByteSizes.show(copy.roomBytes()) + " for all copies";
                 copies.add(new RecoveryCopy(copy.shard(), copy.node(), null, copy.sizeBytes(), copy.roomBytes(), why));
             } else {
                 taken.put(copy.node(), sum);

@@ -1,11 +1,11 @@
 package dev.varve.cli.shards;
 
 import dev.varve.cli.Printable;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.insight.Figures;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShardStatus.Node;
 import dev.varve.protocol.ShardStatus.Shard;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -98,7 +98,7 @@ record SettingEffect(
     List<String> lines(ShardClient.Settings wanted) {
         List<String> lines = new ArrayList<>();
         if (wanted.maxShardBytes() != null) {
-            lines.add("With a limit of " + Sizes.show(splitBytes) + ", the present data need "
+            lines.add("With a limit of " + ByteSizes.show(splitBytes) + ", the present data need "
                     + (splits == 0 ? "no split" : "about " + Figures.counted(splits, "split"))
                     + ". The nodes have places for " + Figures.counted(freePlaces, "split") + ".");
             if (merges > 0) {

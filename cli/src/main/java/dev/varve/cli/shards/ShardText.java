@@ -2,7 +2,6 @@ package dev.varve.cli.shards;
 
 import dev.varve.cli.Durations;
 import dev.varve.cli.Printable;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.insight.Figures;
 import dev.varve.cli.insight.Table;
 import dev.varve.protocol.ShardJob;
@@ -11,6 +10,7 @@ import dev.varve.protocol.ShardStatus.Node;
 import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.ShownKey;
+import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -64,8 +64,8 @@ public final class ShardText {
         for (Shard shard : status.shards()) {
             table.add(
                     Integer.toString(shard.id()),
-                    shard.dataBytes() == null ? "-" : Sizes.show(shard.dataBytes()),
-                    Sizes.show(shard.sizeBytes()),
+                    shard.dataBytes() == null ? "-" : ByteSizes.show(shard.dataBytes()),
+                    ByteSizes.show(shard.sizeBytes()),
                     shard.leader() == null ? "none" : Printable.of(shard.leader()),
                     nodes(shard),
                     keys(shard) + (shard.pinned() ? " (start pinned)" : ""));
@@ -85,7 +85,7 @@ public final class ShardText {
             List<String> cells = new ArrayList<>(List.of(Printable.of(node.name())));
             shards.forEach(shard -> cells.add(mark(shard, node.name())));
             cells.add(node.answers() ? node.replicas() + " of " + node.replicaLimit() : "-");
-            cells.add(node.answers() ? Sizes.show(node.roomBytes()) : "-");
+            cells.add(node.answers() ? ByteSizes.show(node.roomBytes()) : "-");
             if (hasZones) {
                 cells.add(node.zone() == null ? "-" : Printable.of(node.zone()));
             }
@@ -166,9 +166,9 @@ public final class ShardText {
         }
         return List.of(
                 balancer.paused() ? "The balancer is paused." : "The balancer runs.",
-                "--max-shard-size  " + Sizes.exact(balancer.maxShardBytes())
+                "--max-shard-size  " + ByteSizes.exact(balancer.maxShardBytes())
                         + (balancer.splitBytes() < balancer.maxShardBytes()
-                                ? ", but the smallest disk lowers it to " + Sizes.show(balancer.splitBytes())
+                                ? ", but the smallest disk lowers it to " + ByteSizes.show(balancer.splitBytes())
                                 : ""),
                 "--replace-after   " + Durations.show(Duration.ofSeconds(balancer.replaceAfterSeconds())),
                 "--rest            " + Durations.show(Duration.ofSeconds(balancer.restSeconds())));
@@ -188,7 +188,7 @@ public final class ShardText {
     private static String line(ShardStatus.Retired retired) {
         Shard shard = retired.shard();
         return "shard " + shard.id() + " is retired: it was merged into shard " + retired.mergedInto() + ", and has "
-                + Sizes.show(shard.sizeBytes()) + " of files on " + nodes(shard) + " until it is deleted"
+                + ByteSizes.show(shard.sizeBytes()) + " of files on " + nodes(shard) + " until it is deleted"
                 + (retired.note() == null ? "" : " (" + Printable.line(retired.note()) + ")");
     }
 
@@ -280,7 +280,7 @@ public final class ShardText {
             default -> job.step();
         };
         String bytes = withBytes && copies(job)
-                ? ", " + Sizes.show(job.doneBytes()) + " of " + Sizes.show(job.totalBytes())
+                ? ", " + ByteSizes.show(job.doneBytes()) + " of " + ByteSizes.show(job.totalBytes())
                 : "";
         return Printable.line(words + bytes + (job.note() == null ? "" : " (" + job.note() + ")"));
     }

@@ -4,10 +4,10 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputOptions;
-import dev.varve.cli.Sizes;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Routes;
+import dev.varve.storage.io.ByteSizes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Locale;
@@ -80,7 +80,7 @@ public final class ScrubCommand implements Callable<Integer> {
                 Locale.ROOT,
                 "verified %,d files with %s; %,d damaged places found since the server started, %,d repaired",
                 report.files(),
-                Sizes.show(report.bytes()),
+                ByteSizes.show(report.bytes()),
                 report.found(),
                 report.repaired()));
         for (DamageReport.Place place : report.places()) {

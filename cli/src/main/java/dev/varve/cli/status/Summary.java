@@ -2,7 +2,7 @@ package dev.varve.cli.status;
 
 import com.google.errorprone.annotations.FormatMethod;
 import com.google.errorprone.annotations.FormatString;
-import dev.varve.cli.Sizes;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -119,7 +119,7 @@ final class Summary {
             line(
                     "%-10s heap %s of %s; requests in flight %s; connections %.0f",
                     "memory",
-                    Sizes.show((long) heap.getAsDouble()),
+                    ByteSizes.show((long) heap.getAsDouble()),
                     size("jvm_memory_heap_max_bytes"),
                     size("varve_request_memory_bytes"),
                     value("varve_connections"));
@@ -136,7 +136,7 @@ final class Summary {
     }
 
     private String size(String name) {
-        return Sizes.show((long) value(name));
+        return ByteSizes.show((long) value(name));
     }
 
     private static double millis(double seconds, double count) {

@@ -11,7 +11,6 @@ import dev.varve.cli.KeyOptions;
 import dev.varve.cli.Prefixes;
 import dev.varve.cli.Progress;
 import dev.varve.cli.RangeOptions;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.Keys;
 import dev.varve.client.RangeQuery;
@@ -19,6 +18,7 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.RespStatus;
 import dev.varve.protocol.Routes;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.PartFile;
@@ -363,7 +363,7 @@ public final class ExportCommand implements Callable<Integer> {
         console.say("Exported %s, %s, in %.1f s%s"
                 .formatted(
                         Wording.entries(exporter.written()),
-                        Sizes.show(exporter.writtenBytes()),
+                        ByteSizes.show(exporter.writtenBytes()),
                         (console.ticker().nanos() - startedNanos) / 1e9,
                         exporter.refused() == 0 ? "" : ", " + exporter.refused() + " skipped"));
     }

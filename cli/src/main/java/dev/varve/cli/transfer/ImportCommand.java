@@ -7,13 +7,13 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Progress;
-import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.cli.doctor.ReportText;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.DataCheck;
@@ -245,7 +245,7 @@ public final class ImportCommand implements Callable<Integer> {
         console.say("Imported %s, %s, in %.1f s (%.0f entries/s)%s%s%s"
                 .formatted(
                         Wording.entries(result.sent()),
-                        Sizes.show(result.sentBytes()),
+                        ByteSizes.show(result.sentBytes()),
                         seconds,
                         result.sent() / seconds,
                         result.equal() == 0 ? "" : ", " + result.equal() + " of them unchanged",

@@ -60,11 +60,12 @@ class PeerCredentialsTest {
     void aSecretMayBeUtf16WithAByteOrderMark() throws IOException {
         Path file = file("secret", "", "rw-------");
         Files.writeString(file, "\uFEFF0123456789abcdef\r\n", StandardCharsets.UTF_16LE);
-        assertThat(CredentialFile.hiddenVerbatim("--cluster-secret-file", file)).isEqualTo("0123456789abcdef\r\n");
+        assertThat(CredentialFile.hiddenVerbatim("--cluster-secret-file", file))
+                .isEqualTo("\uFEFF0123456789abcdef\r\n");
 
         Files.writeString(file, "0123456789abcdef", StandardCharsets.UTF_16LE);
         for (String option : List.of("--cluster-secret-file=", "--first-admin-file=")) {
-            assertThat(refused(option + file)).contains("UTF-16 with a byte order mark", "Save it as UTF-8");
+            assertThat(refused(option + file)).contains("UTF-16 without a byte order mark", "Save it as UTF-8");
         }
     }
 

@@ -6,6 +6,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
 import dev.varve.protocol.NodeFacts;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -144,9 +145,9 @@ public final class MachineChecks {
             add(
                     "disk-low",
                     low ? WARNING : NOTE,
-                    "The disk of " + node + " has only " + Words.size(free) + " free"
-                            + (total == null ? "" : " of " + Words.size(total)) + ", and the store takes "
-                            + Words.size(facts.storeBytes()) + ".",
+                    "The disk of " + node + " has only " + ByteSizes.show(free) + " free"
+                            + (total == null ? "" : " of " + ByteSizes.show(total)) + ", and the store takes "
+                            + ByteSizes.show(facts.storeBytes()) + ".",
                     deletesHelp
                             ? StoreChecks.SPACE_REMEDY
                             : "Remove other files from the disk, or enlarge it. Deleting keys cannot free enough.");
@@ -207,8 +208,9 @@ public final class MachineChecks {
             add(
                     "memory",
                     WARNING,
-                    node + " can take " + Words.size(facts.memoryBytes()) + " of memory, but its machine or container"
-                            + " has " + Words.size(machine) + ", so the system may kill it under load.",
+                    node + " can take " + ByteSizes.show(facts.memoryBytes())
+                            + " of memory, but its machine or container" + " has " + ByteSizes.show(machine)
+                            + ", so the system may kill it under load.",
                     machine * 3 / 4 < 256 << 20
                             ? "Give it more memory. Or lower --max-value-bytes and --max-batch-bytes, since the heap"
                                     + " grows with them."

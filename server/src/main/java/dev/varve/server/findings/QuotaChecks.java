@@ -5,6 +5,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import dev.varve.protocol.Finding;
 import dev.varve.service.quotas.QuotaUse;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -61,7 +62,7 @@ final class QuotaChecks {
 
     private static String lasting(QuotaUse use) {
         return use.quota().evictsOnlyExpiring()
-                ? ", and " + Words.size(use.lastingBytes()) + " of that has no deadline"
+                ? ", and " + ByteSizes.show(use.lastingBytes()) + " of that has no deadline"
                 : "";
     }
 
@@ -79,8 +80,8 @@ final class QuotaChecks {
                     "Quota", concerned.stream().map(use -> use.quota().id()).toList());
             String figures = concerned.size() > 1
                     ? ""
-                    : " has " + Words.size(first.bytes()) + " of "
-                            + Words.size(first.quota().maxBytes()) + lasting(first);
+                    : " has " + ByteSizes.show(first.bytes()) + " of "
+                            + ByteSizes.show(first.quota().maxBytes()) + lasting(first);
             found.add(new Finding(id, WARNING, null, names + figures + ": " + state + ".", remedy));
         }
     }

@@ -13,6 +13,7 @@ import dev.varve.protocol.ShardStatus.Obstacle;
 import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.TopLoad;
+import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -387,7 +388,7 @@ final class ShardChecks {
 
     private static Finding job(ShardJob job, Duration age) {
         String copied = Set.of("fetch", "copy").contains(job.step()) && job.totalBytes() > 0
-                ? ", and has copied " + Words.size(job.doneBytes()) + " of " + Words.size(job.totalBytes())
+                ? ", and has copied " + ByteSizes.show(job.doneBytes()) + " of " + ByteSizes.show(job.totalBytes())
                         + (job.partner() == null ? " to " + job.to() : " from shard " + job.partner())
                 : "";
         String slow = "A slow copy may need a higher --catch-up-bytes-per-second on the leader of the shard.";

@@ -9,16 +9,9 @@ import java.util.Locale;
 /** Formats the figures in findings. */
 final class Words {
 
-    private static final List<String> UNITS = List.of("bytes", "KiB", "MiB", "GiB", "TiB");
-
     private static final int NAMED_MAX = 8;
 
     private Words() {}
-
-    static String size(long bytes) {
-        int unit = Math.clamp((Long.SIZE - 1 - Long.numberOfLeadingZeros(bytes)) / 10, 0, UNITS.size() - 1);
-        return unit == 0 ? count(bytes, "byte") : number(bytes / Math.pow(1024, unit)) + " " + UNITS.get(unit);
-    }
 
     static String micros(long micros) {
         return micros < 100 ? count(micros, "microsecond") : number(micros / 1e3) + " ms";

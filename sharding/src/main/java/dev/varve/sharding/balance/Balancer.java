@@ -7,6 +7,7 @@ import static java.util.Comparator.comparingLong;
 import dev.varve.replication.members.AbsentMembers;
 import dev.varve.sharding.balance.ClusterPicture.Shard;
 import dev.varve.sharding.balance.Plan.Cause;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -227,8 +228,8 @@ public final class Balancer {
         }
         if (draft.isSound(shard)) {
             int parts = (int) (shard.ownBytes() / childBytes);
-            String reason =
-                    "it has " + Figures.size(shard.ownBytes()) + ", and the limit is " + Figures.size(draft.splitBytes);
+            String reason = "it has " + ByteSizes.show(shard.ownBytes()) + ", and the limit is "
+                    + ByteSizes.show(draft.splitBytes);
             draft.splitUnlessBusy(new Plan.Split(Rule.SIZE, shard.id(), parts, childBytes, null, reason));
         }
     }

@@ -6,6 +6,7 @@ import dev.varve.sharding.balance.ClusterPicture.Shard;
 import dev.varve.sharding.balance.Plan.Cause;
 import dev.varve.sharding.balance.Trends.End;
 import dev.varve.sharding.balance.Trends.SplitPrefix;
+import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -37,7 +38,7 @@ final class KeepRule {
         for (End end : toSplit) {
             Shard shard = draft.shard(end.shard());
             if (lackingNode(draft, end) == null) {
-                String reason = Figures.size(end.outsideBytes()) + " of its keys lie outside a kept prefix, which is"
+                String reason = ByteSizes.show(end.outsideBytes()) + " of its keys lie outside a kept prefix, which is"
                         + " being joined";
                 draft.splitUnlessBusy(
                         new Plan.Split(Rule.KEEP, shard.id(), smallerBytes(draft, end), end.upper(), reason));

@@ -5,6 +5,7 @@ import static java.util.Comparator.comparingLong;
 import dev.varve.sharding.balance.ClusterPicture.Shard;
 import dev.varve.sharding.balance.Plan.Cause;
 import dev.varve.sharding.balance.Trends.Pair;
+import dev.varve.storage.io.ByteSizes;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -22,9 +23,9 @@ final class MergeRule {
             Shard upper = draft.shard(pair.upper());
             if (mayMerge(draft, lower) && mayMerge(draft, upper)) {
                 Trends.Load load = draft.trends.load();
-                String reason = "together they have " + Figures.size(bytes(draft, pair)) + " and "
+                String reason = "together they have " + ByteSizes.show(bytes(draft, pair)) + " and "
                         + Figures.rate(load.rate(lower.id()) + load.rate(upper.id())) + ", and have stayed below "
-                        + Figures.size(draft.splitBytes / Observer.MERGE_PARTS) + " and "
+                        + ByteSizes.show(draft.splitBytes / Observer.MERGE_PARTS) + " and "
                         + Figures.rate(load.busyRate() / Observer.MERGE_PARTS) + " for three rests";
                 merge(draft, Rule.MERGE, lower, upper, reason);
             }

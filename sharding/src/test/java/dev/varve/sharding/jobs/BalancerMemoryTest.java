@@ -285,8 +285,7 @@ class BalancerMemoryTest {
 
         scene.ownBytes.put(1, Scene.SIZE_BYTES);
         scene.roomBytes = 40 << 20; // Too little for half of the shard.
-        Plan.Split split =
-                new Plan.Split(Rule.SIZE, 1, 20, 5 << 20, null, "it has 100.0 MiB, and the limit is 10.0 MiB");
+        Plan.Split split = new Plan.Split(Rule.SIZE, 1, 20, 5 << 20, null, "it has 100 MiB, and the limit is 10.0 MiB");
         assertThat(plan().steps()).containsExactly(split);
         Order order = RequestCheck.ofBalancer(split, new Wish.Split(1), scene.catalogue, scene.picture())
                 .chooseKey(1);

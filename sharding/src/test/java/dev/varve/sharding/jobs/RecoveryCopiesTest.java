@@ -104,7 +104,7 @@ class RecoveryCopiesTest {
 
         String planned = recover(1, false).path();
         refuseRequestsForCopies();
-        assertThat(recover(1, true).trouble()).contains("older");
+        assertThat(recover(1, true).trouble()).contains("busy");
         assertThat(copies("a")).containsExactly(root, planned);
     }
 

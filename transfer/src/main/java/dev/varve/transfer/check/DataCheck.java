@@ -13,6 +13,7 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Parts;
 import dev.varve.transfer.TransferException;
@@ -49,7 +50,7 @@ public final class DataCheck {
         KEY(
                 "long-key",
                 WARNING,
-                "a name longer than " + Wording.size(KEY_BYTES),
+                "a name longer than " + ByteSizes.show(KEY_BYTES),
                 "Start Varve with a higher --max-key-bytes."),
         KEY_BOUND(
                 "long-key",
@@ -59,12 +60,12 @@ public final class DataCheck {
         VALUE(
                 "large-value",
                 WARNING,
-                "a member of more than " + Wording.size(VALUE_BYTES) + ", or such a string under a long name",
+                "a member of more than " + ByteSizes.show(VALUE_BYTES) + ", or such a string under a long name",
                 "Varve's limit depends on its memory. To be sure, start it with --max-value-bytes for these keys, and --max-string-bytes for the longest string."),
         STRING(
                 "large-value",
                 WARNING,
-                "a string of more than " + Wording.size(ValueLimits.STRING_BYTES_DEFAULT),
+                "a string of more than " + ByteSizes.show(ValueLimits.STRING_BYTES_DEFAULT),
                 "Start Varve with a higher --max-string-bytes."),
         VALUE_BOUND(
                 "large-value",
@@ -109,7 +110,7 @@ public final class DataCheck {
 
         String largest() {
             return largest.stream()
-                    .map(key -> Keys.show(key.key()) + " (" + key.type() + ", " + Wording.size(key.bytes()) + ")")
+                    .map(key -> Keys.show(key.key()) + " (" + key.type() + ", " + ByteSizes.show(key.bytes()) + ")")
                     .collect(Collectors.joining(", "));
         }
     }
@@ -214,7 +215,7 @@ public final class DataCheck {
         add(
                 "size",
                 NOTE,
-                "The import would copy " + Wording.count(all.keys, "key") + " with " + Wording.size(all.bytes) + "."
+                "The import would copy " + Wording.count(all.keys, "key") + " with " + ByteSizes.show(all.bytes) + "."
                         + (all.keys == 0 ? "" : " The largest: " + all.largest() + "."),
                 "A collection may have any size, but a reply has a limit. Read large collections in pages.");
     }
@@ -272,8 +273,8 @@ public final class DataCheck {
             add(
                     "functions",
                     ERROR,
-                    "The libraries of functions have " + Wording.size(bytes) + ", and Varve takes "
-                            + Wording.size(Libraries.BYTES_MAX) + ".",
+                    "The libraries of functions have " + ByteSizes.show(bytes) + ", and Varve takes "
+                            + ByteSizes.show(Libraries.BYTES_MAX) + ".",
                     "Delete unused libraries, or turn some functions into scripts.");
         } else if (!libraries.isEmpty()) {
             add(

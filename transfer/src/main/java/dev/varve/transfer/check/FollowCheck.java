@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
 import dev.varve.redis.rdb.RdbVersions;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
@@ -169,8 +170,8 @@ final class FollowCheck {
                     info.address() + " may need " + Wording.count(seconds, "second") + " to send its snapshot."
                             + " Meanwhile its output buffer for a replica"
                             + (isKnown ? "" : ", if that has the default limit,") + " holds writes of up to "
-                            + Wording.size(rateMax) + " a second. More would break off the copy of --follow. It"
-                            + " receives " + Wording.size(rate) + " a second now, reads included.",
+                            + ByteSizes.show(rateMax) + " a second. More would break off the copy of --follow. It"
+                            + " receives " + ByteSizes.show(rate) + " a second now, reads included.",
                     "Send it 'CONFIG SET client-output-buffer-limit \"slave " + Math.ceilDiv(bytes, 1 << 20)
                             + "mb 0 0\"', if it has that much memory to spare. Or move at a quiet time.");
         }

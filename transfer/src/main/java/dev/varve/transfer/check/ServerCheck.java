@@ -8,6 +8,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
 import dev.varve.redis.Database;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.CommandSupport.Gap;
 import dev.varve.transfer.redis.RedisAddress;
@@ -160,7 +161,7 @@ public final class ServerCheck {
             add(
                     "eviction",
                     WARNING,
-                    "Redis evicts keys beyond " + Wording.size(info.number("maxmemory")) + " (" + policy
+                    "Redis evicts keys beyond " + ByteSizes.show(info.number("maxmemory")) + " (" + policy
                             + "). Varve evicts only under a prefix with a quota, so a cache could fill its disk.",
                     policy.startsWith("volatile-")
                             ? "After the switch, run 'varve quota set PREFIX --max SIZE --when-full evict-expiring'."

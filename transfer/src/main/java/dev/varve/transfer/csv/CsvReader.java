@@ -1,7 +1,7 @@
 package dev.varve.transfer.csv;
 
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.TransferException;
-import dev.varve.transfer.Wording;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * Reads rows of CSV (RFC 4180) as bytes of UTF-8. Lines end in LF, CR or CRLF. Blanks around quotation marks are no
  * part of a cell. Of a cell that is longer than any value can be, only the length is kept. Not thread-safe.
  *
- * <p>No library: those decode cells to characters, which takes twice the memory for a large value, and cannot read on
- * behind a cell that is too long.
+ * <p>Commons CSV does not tell whether a cell was quoted. That decides whether a blank belongs to the delimiter, and
+ * whether a row repeats the header. It also cannot read on behind a cell that is too long.
  */
 final class CsvReader {
 
@@ -129,7 +129,7 @@ final class CsvReader {
                 if (cells.size() > CELLS_MAX || keptBytes > 2L * cellBytesMax) {
                     throw new TransferException(
                             name + ", line " + first + ": the row is too long. It may have " + CELLS_MAX
-                                    + " cells, and " + Wording.size(2L * cellBytesMax) + ". Are line ends missing?");
+                                    + " cells, and " + ByteSizes.show(2L * cellBytesMax) + ". Are line ends missing?");
                 }
                 end = take();
             } while (end == delimiter);

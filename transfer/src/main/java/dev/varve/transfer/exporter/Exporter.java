@@ -10,12 +10,12 @@ import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.redis.StringItem;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.Parts;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
-import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Loss;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -168,7 +168,7 @@ public final class Exporter {
 
     private static String whyNotKept(CollectionPart part) {
         return Parts.isOfString(part)
-                ? "its value has more than " + Wording.size(StringItem.WHOLE_BYTES_MAX)
+                ? "its value has more than " + ByteSizes.show(StringItem.WHOLE_BYTES_MAX)
                         + ", which is too long for a cell. NDJSON, a directory or a zip file can keep it"
                 : "it holds a " + part.type() + ", which only NDJSON can keep";
     }

@@ -15,6 +15,7 @@ import dev.varve.client.VarveException;
 import dev.varve.client.WriteBatch;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
@@ -324,7 +325,7 @@ public final class Importer {
         if (item.valueBytes() > ValueLimits.STRING_BYTES_BOUND) {
             refuse(
                     item,
-                    "The value of " + Keys.show(item.key()) + " has " + Wording.size(item.valueBytes())
+                    "The value of " + Keys.show(item.key()) + " has " + ByteSizes.show(item.valueBytes())
                             + ". The highest limit of a server is " + (ValueLimits.STRING_BYTES_BOUND >> 20) + " MiB.",
                     null);
             return;

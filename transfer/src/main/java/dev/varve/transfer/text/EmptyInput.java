@@ -1,6 +1,5 @@
 package dev.varve.transfer.text;
 
-import dev.varve.protocol.TextEncoding;
 import dev.varve.transfer.TransferException;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -22,11 +21,8 @@ public final class EmptyInput {
     public static void refuse(Path file) {
         try (InputStream in =
                 new BufferedInputStream(Unpacked.open(file.toString(), () -> Files.newInputStream(file), _ -> {}))) {
-            in.mark(TextEncoding.MARK_BYTES_MAX);
-            byte[] head = in.readNBytes(TextEncoding.MARK_BYTES_MAX);
-            in.reset();
-            in.skipNBytes(TextEncoding.of(head, head.length).markBytes());
-            for (int b = in.read(); b >= 0; b = in.read()) {
+            InputStream text = TextInput.marked(in, false);
+            for (int b = text.read(); b >= 0; b = text.read()) {
                 if (b != 0 && !Character.isWhitespace(b)) {
                     return;
                 }

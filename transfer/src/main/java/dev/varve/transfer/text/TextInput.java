@@ -1,20 +1,20 @@
 package dev.varve.transfer.text;
 
-import dev.varve.protocol.TextEncoding;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.TransferException;
-import dev.varve.transfer.Wording;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.Reader;
 import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.CharsetDecoder;
-import java.nio.charset.CharsetEncoder;
-import java.nio.charset.CoderResult;
-import java.nio.charset.StandardCharsets;
+import java.nio.charset.Charset;
+import java.nio.charset.CodingErrorAction;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Locale;
-import org.jspecify.annotations.Nullable;
+import org.apache.commons.io.ByteOrderMark;
+import org.apache.commons.io.input.BOMInputStream;
 
 /**
  * Text as editors and shells save it, read as UTF-8. The program opens every text file this way.
@@ -24,39 +24,45 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TextInput extends InputStream {
 
-    private static final int BUFFER_BYTES = 64 << 10;
-    /** A char of UTF-16 has at most three bytes in UTF-8. */
-    private static final int BYTES_PER_CHAR_MAX = 3;
+    private static final int BUFFER_CHARS = 64 << 10;
 
     private final String name;
-    private final InputStream in;
-    private final ByteBuffer raw = ByteBuffer.allocate(BUFFER_BYTES).flip();
-    private final CharBuffer chars = CharBuffer.allocate(BUFFER_BYTES);
-    private final ByteBuffer text =
-            ByteBuffer.allocate(BUFFER_BYTES * BYTES_PER_CHAR_MAX).flip();
-    private final CharsetEncoder encoder = StandardCharsets.UTF_8.newEncoder();
-    /** Null until the first bytes tell the encoding. */
-    private @Nullable CharsetDecoder decoder;
+    private final Charset charset;
+    private final Reader reader;
+    private final char[] chars = new char[BUFFER_CHARS];
+    private ByteBuffer text = ByteBuffer.allocate(0);
 
-    private boolean ended;
     /** The number of the line behind the text that was decoded. */
     private long line = 1;
 
-    private byte last;
+    private char last;
 
     /**
-     * Text from a stream.
+     * Text from a stream, without its byte order mark.
      *
      * @param name names the input in messages, such as "standard input"
      */
-    public TextInput(String name, InputStream in) {
-        this.name = name;
-        this.in = in;
+    public TextInput(String name, InputStream in) throws IOException {
+        this(name, in, false);
     }
 
-    /** Opens a file. */
-    public static TextInput open(Path file) throws IOException {
-        return new TextInput(file.toString(), Files.newInputStream(file));
+    /** @param keepsMark true to read a byte order mark as the first character */
+    public TextInput(String name, InputStream in, boolean keepsMark) throws IOException {
+        BOMInputStream bytes = marked(in, keepsMark);
+        this.name = name;
+        this.charset = Charset.forName(bytes.hasBOM() ? bytes.getBOMCharsetName() : UTF_8.name());
+        // An exception of the decoder would not tell the line. So invalid bytes become a zero, which text never has.
+        this.reader = new InputStreamReader(
+                bytes,
+                charset.newDecoder().onMalformedInput(CodingErrorAction.REPLACE).replaceWith("\0"));
+    }
+
+    static BOMInputStream marked(InputStream in, boolean keepsMark) throws IOException {
+        return BOMInputStream.builder()
+                .setInputStream(in)
+                .setByteOrderMarks(ByteOrderMark.UTF_8, ByteOrderMark.UTF_16LE, ByteOrderMark.UTF_16BE)
+                .setInclude(keepsMark)
+                .get();
     }
 
     /**
@@ -66,8 +72,8 @@ public final class TextInput extends InputStream {
      * @throws TransferException if the file is longer, or no text; the message names the file
      */
     public static String read(Path file, int bytesMax) throws IOException {
-        try (TextInput in = open(file)) {
-            return in.readAll(bytesMax);
+        try (InputStream in = Files.newInputStream(file)) {
+            return new TextInput(file.toString(), in).readAll(bytesMax);
         }
     }
 
@@ -76,9 +82,9 @@ public final class TextInput extends InputStream {
         byte[] bytes = readNBytes(bytesMax + 1);
         if (bytes.length > bytesMax) {
             throw new TransferException(
-                    "The file " + name + " is too large: it has more than " + Wording.size(bytesMax) + " of text.");
+                    "The file " + name + " is too large: it has more than " + ByteSizes.show(bytesMax) + " of text.");
         }
-        return new String(bytes, StandardCharsets.UTF_8).replace("\r\n", "\n").replace('\r', '\n');
+        return new String(bytes, UTF_8).replace("\r\n", "\n").replace('\r', '\n');
     }
 
     @Override
@@ -99,74 +105,32 @@ public final class TextInput extends InputStream {
         return count;
     }
 
-    /** Makes sure that there is decoded text, if any is left. */
+    /** Makes sure that there is decoded text, if any is left. The reader does not split a surrogate pair. */
     private boolean fill() throws IOException {
-        while (!text.hasRemaining() && !ended) {
-            CharsetDecoder decoding = decoder;
-            if (decoding == null) {
-                decoding = begin();
-                decoder = decoding;
-            } else {
-                raw.compact();
-                int count = in.read(raw.array(), raw.position(), raw.remaining());
-                ended = count < 0;
-                raw.position(raw.position() + Math.max(count, 0)).flip();
-            }
-            decode(decoding);
+        if (!text.hasRemaining()) {
+            int count = Math.max(0, reader.read(chars));
+            countLines(count);
+            text = ByteBuffer.wrap(new String(chars, 0, count).getBytes(UTF_8));
         }
         return text.hasRemaining();
     }
 
-    /** Reads the first bytes and passes over a byte order mark. */
-    private CharsetDecoder begin() throws IOException {
-        raw.clear();
-        int count = in.readNBytes(raw.array(), 0, TextEncoding.MARK_BYTES_MAX);
-        TextEncoding encoding = TextEncoding.of(raw.array(), count);
-        raw.limit(count).position(encoding.markBytes());
-        return encoding.charset().newDecoder();
-    }
-
-    private void decode(CharsetDecoder decoding) {
-        chars.clear();
-        CoderResult result = decoding.decode(raw, chars, ended);
-        chars.flip();
-        text.clear();
-        encoder.reset().encode(chars, text, true);
-        text.flip();
-        countLines();
-        if (result.isError()) {
-            String bytes = "";
-            for (int i = 0; i < result.length(); i++) {
-                bytes += String.format(Locale.ROOT, " %02X", raw.get(raw.position() + i));
+    private void countLines(int count) {
+        for (int i = 0; i < count; i++) {
+            char c = chars[i];
+            if (c == 0) {
+                throw new TransferException(name + ", line " + line + ": the text is not valid " + charset
+                        + ", or has a zero byte. It is binary, UTF-16 without a byte order mark, or in another"
+                        + " encoding. Save it as UTF-8, or convert it, such as with 'iconv -f WINDOWS-1252 -t UTF-8'.");
+            } else if (c == '\r' || (c == '\n' && last != '\r')) {
+                line++;
             }
-            throw new TransferException(place() + "the text is not valid " + decoding.charset() + " (bytes" + bytes
-                    + "). Save it as UTF-8, or convert it, such as with 'iconv -f WINDOWS-1252 -t UTF-8'.");
+            last = c;
         }
-    }
-
-    private void countLines() {
-        for (int i = 0; i < text.limit(); i++) {
-            byte b = text.get(i);
-            if (b <= '\r' && b >= 0) {
-                if (b == 0) {
-                    throw new TransferException(place()
-                            + "the file contains a zero byte. It is binary, or UTF-16 without a byte order"
-                            + " mark. Save text as UTF-8.");
-                }
-                if (b == '\r' || (b == '\n' && last != '\r')) {
-                    line++;
-                }
-            }
-            last = b;
-        }
-    }
-
-    private String place() {
-        return name + ", line " + line + ": ";
     }
 
     @Override
     public void close() throws IOException {
-        in.close();
+        reader.close();
     }
 }

@@ -7,27 +7,27 @@ import java.io.BufferedInputStream;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.Arrays;
 import java.util.Locale;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 import org.apache.commons.compress.compressors.bzip2.BZip2CompressorInputStream;
 import org.apache.commons.compress.compressors.gzip.GzipCompressorInputStream;
 import org.apache.commons.compress.compressors.lz4.FramedLZ4CompressorInputStream;
+import org.apache.commons.compress.compressors.xz.XZUtils;
+import org.apache.commons.compress.compressors.zstandard.ZstdUtils;
 
-/** Decompresses what gzip, zstd, lz4 or bzip2 has written. The first bytes decide, and not the name. */
+/**
+ * Decompresses what gzip, zstd, lz4 or bzip2 has written. The first bytes decide, and not the name.
+ *
+ * <p>{@code CompressorStreamFactory} would take text such as "BZhang" for bzip2, and refuse gzip that tar has padded.
+ */
 public final class Unpacked {
 
     private static final int BUFFER_BYTES = 64 << 10;
-    private static final int MAGIC_BYTES = 4;
+    private static final int MAGIC_BYTES = 6;
 
-    private static final int ZSTD = 0x28B52FFD;
-
-    /** The output of {@code pzstd} begins with a frame that decoders skip. */
-    private static final int PARALLEL_ZSTD = 0x502A4D18;
-
-    private static final int LZ4 = 0x04224D18;
-    private static final int LEGACY_LZ4 = 0x02214C18;
-    private static final int XZ = 0xFD377A58;
+    private static final byte[] LEGACY_LZ4 = {0x02, 0x21, 0x4C, 0x18};
 
     private static final Pattern SUFFIX = Pattern.compile("(?i)\\.(gz|zstd?|lz4|bz2|xz)$");
 
@@ -49,25 +49,23 @@ public final class Unpacked {
         buffered.mark(MAGIC_BYTES);
         byte[] head = buffered.readNBytes(MAGIC_BYTES);
         buffered.reset();
-        int magic = 0;
-        for (int i = 0; i < MAGIC_BYTES; i++) {
-            magic = magic << 8 | (i < head.length ? head[i] & 0xFF : 0);
-        }
-        if (magic >>> 16 == 0x1F8B) {
+        if (GzipCompressorInputStream.matches(head, head.length)) {
             return new GzipMembers(buffered);
-        } else if (magic >= 0x425A6831 && magic <= 0x425A6839) { // "BZh1" to "BZh9"
+        } else if (BZip2CompressorInputStream.matches(head, head.length)
+                && head.length > 3
+                && Character.isDigit(head[3])) {
             return new BZip2CompressorInputStream(buffered, true);
+        } else if (ZstdUtils.matches(head, head.length)) {
+            ZstdLibrary.require();
+            return new ZstdInputStream(buffered);
+        } else if (FramedLZ4CompressorInputStream.matches(head, head.length)) {
+            return new FramedLZ4CompressorInputStream(buffered, true);
+        } else if (Arrays.equals(Arrays.copyOf(head, LEGACY_LZ4.length), LEGACY_LZ4)) {
+            throw unreadable(name, "the old format of lz4", "lz4");
+        } else if (XZUtils.matches(head, head.length)) {
+            throw unreadable(name, "xz", "xz");
         }
-        return switch (magic) {
-            case ZSTD, PARALLEL_ZSTD -> {
-                ZstdLibrary.require();
-                yield new ZstdInputStream(buffered);
-            }
-            case LZ4 -> new FramedLZ4CompressorInputStream(buffered, true);
-            case LEGACY_LZ4 -> throw unreadable(name, "the old format of lz4", "lz4");
-            case XZ -> throw unreadable(name, "xz", "xz");
-            default -> buffered;
-        };
+        return buffered;
     }
 
     /**

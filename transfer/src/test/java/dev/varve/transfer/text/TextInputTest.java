@@ -11,6 +11,7 @@ import dev.varve.transfer.TransferException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.SequenceInputStream;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,11 +45,28 @@ class TextInputTest {
     }
 
     @Test
+    void aMarkMayArriveAloneAsInAPipe() throws IOException {
+        for (Charset charset : new Charset[] {UTF_8, UTF_16LE, UTF_16BE}) {
+            InputStream pipe = new SequenceInputStream(
+                    new ByteArrayInputStream("\uFEFF".getBytes(charset)),
+                    new ByteArrayInputStream("a,é".getBytes(charset)));
+
+            assertThat(new TextInput("it", pipe).readAll(100)).isEqualTo("a,é");
+        }
+    }
+
+    @Test
+    void theLineOfAnInvalidByteIsCountedBeyondTheBuffers() {
+        assertThatThrownBy(() -> read(("line\r\n".repeat(100_000) + "é\n").getBytes(ISO_8859_1)))
+                .hasMessageStartingWith("it, line 100001:");
+    }
+
+    @Test
     void anotherEncodingIsNamedWithTheLine() {
         String text = "1\r\n2\n3\r4 é";
         assertThatThrownBy(() -> read(text.getBytes(ISO_8859_1)))
                 .isInstanceOf(TransferException.class)
-                .hasMessageStartingWith("it, line 4: the text is not valid UTF-8 (bytes E9)");
+                .hasMessageStartingWith("it, line 4: the text is not valid UTF-8,");
         assertThatThrownBy(() -> read((TEXT + "é").getBytes(ISO_8859_1))).isInstanceOf(TransferException.class);
         assertThatThrownBy(() -> read("a\nb".getBytes(UTF_16LE)))
                 .isInstanceOf(TransferException.class)
@@ -59,7 +77,7 @@ class TextInputTest {
         torn[7] = (byte) 0xD8;
         assertThatThrownBy(() -> read(torn))
                 .isInstanceOf(TransferException.class)
-                .hasMessageStartingWith("it, line 2: the text is not valid UTF-16LE (bytes 3D D8)");
+                .hasMessageStartingWith("it, line 2: the text is not valid UTF-16LE,");
     }
 
     @Test
