@@ -382,7 +382,7 @@ final class ShardChecks {
                                 + (job.shard() == 0 ? "the root" : "shard " + job.shard())
                                 + ", and check their disks. If they are lost for good, run 'varve shards recover "
                                 + job.child()
-                                + " --from NODE'. If no node has a replica, as after a recovery by version 0.4.0, start a"
+                                + " --from NODE'. If no node has a replica, start a"
                                 + " lost node with its data, or " + ShardOutage.restoreAlone(job.child()));
     }
 
