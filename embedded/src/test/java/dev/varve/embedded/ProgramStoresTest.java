@@ -157,6 +157,20 @@ class ProgramStoresTest {
         store.close();
     }
 
+    @Tag("proof")
+    @ParameterizedTest
+    @EnumSource
+    void aCallbackThatJoinsTheWriteOfAnotherThreadEnds(Kind kind) throws Exception {
+        Store store = kind.open(directory);
+        CompletableFuture<Long> other = new CompletableFuture<>();
+        CompletableFuture<Long> joined = new CompletableFuture<>();
+        store.submit(new WriteBatch().put(KEY, KEY), Durability.MAJORITY, (_, _) -> joined.complete(other.join()));
+        store.submit(
+                new WriteBatch().put(OTHER, OTHER), Durability.MAJORITY, (revision, _) -> other.complete(revision));
+        assertThat(joined.get()).isEqualTo(2);
+        store.close();
+    }
+
     @ParameterizedTest
     @EnumSource
     void anInterruptedThreadGetsTheTrueResultsAndKeepsItsFlag(Kind kind) {

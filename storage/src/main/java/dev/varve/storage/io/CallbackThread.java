@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  * <li>The callback is in {@link System#exit}, which waits for the shutdown hooks. These may use and close the store.
- * <li>The callback has submitted a write, and then waits without a time limit for {@link #WAITING_CHECKS} checks in a
- *     row, as for a latch or {@link CompletableFuture#allOf}.
+ * <li>The callback waits without a time limit for {@link #WAITING_CHECKS} checks in a row, and has submitted a write or
+ *     waits for a future, such as that of {@link CompletableFuture#allOf}.
  * </ul>
  *
  * <p>A waiting callback may keep its write in memory, so the store refuses further ones while the thread
@@ -200,20 +200,21 @@ public final class CallbackThread implements AutoCloseable {
         if (thread == null || (callbacks.isEmpty() && !closed)) {
             return;
         }
-        waitingChecks = hasSubmitted && thread.getState() == Thread.State.WAITING ? waitingChecks + 1 : 0;
+        boolean mayWaitForWrite = thread.getState() == Thread.State.WAITING
+                && (hasSubmitted || isIn(thread, CompletableFuture.class, "join", "get"));
+        waitingChecks = mayWaitForWrite ? waitingChecks + 1 : 0;
         if (waitingChecks == WAITING_CHECKS) {
-            logger.warn(
-                    "a callback seems to wait for a write that it has submitted; later callbacks now run beside it");
+            logger.warn("a callback seems to wait for another write; later callbacks now run beside it");
             startRunner();
-        } else if (isExiting(thread)) {
+        } else if (isIn(thread, Runtime.class, "exit")) {
             startRunner();
         }
     }
 
-    private static boolean isExiting(Thread thread) {
+    private static boolean isIn(Thread thread, Class<?> type, String... methods) {
         return Arrays.stream(thread.getStackTrace())
-                .anyMatch(frame -> frame.getClassName().equals(Runtime.class.getName())
-                        && frame.getMethodName().equals("exit"));
+                .anyMatch(frame -> frame.getClassName().equals(type.getName())
+                        && Arrays.asList(methods).contains(frame.getMethodName()));
     }
 
     /**
