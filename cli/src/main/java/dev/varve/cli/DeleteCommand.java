@@ -89,6 +89,7 @@ final class DeleteCommand implements Callable<Integer> {
                     + " add --yes. Nothing was deleted.");
         }
         try (VarveClient client = connection.connect()) {
+            Prefixes.requireMeant(begin, client);
             if (!yes) {
                 if (!showSome(client, begin)) {
                     console.say("There are no such keys.");

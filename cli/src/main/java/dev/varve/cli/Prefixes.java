@@ -1,5 +1,8 @@
 package dev.varve.cli;
 
+import dev.varve.client.RangeQuery;
+import dev.varve.client.RangeReader;
+import dev.varve.client.VarveClient;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.Problem;
 
@@ -28,6 +31,19 @@ public final class Prefixes {
             console.say("Warning: " + hint);
         }
         return prefix;
+    }
+
+    /** Refuses a prefix that has got a {@linkplain #warnOf warning}, and covers no key. */
+    public static void requireMeant(byte[] prefix, VarveClient client) {
+        if (PrefixMistakes.hint(prefix) == null) {
+            return;
+        }
+        try (RangeReader reader =
+                client.entriesWithTypes(RangeQuery.prefix(prefix).withKeysOnly().withLimit(1))) {
+            if (reader.nextListed() == null) {
+                throw new Failure("No key has this prefix, so nothing was done.");
+            }
+        }
     }
 
     /** Does {@link #requireSafe} and {@link #warnOf}, for a prefix that grants, limits, deletes or replaces keys. */

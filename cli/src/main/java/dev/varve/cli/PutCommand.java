@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
         name = "put",
         description = {
             "Stores a value under a key, durably.",
-            "The value is the second argument, the content of --file, or standard input.",
+            "The value is the second argument, the content of --file, or standard input if that is not empty.",
             "Exit code 4: the condition of --if-absent or --if-match does not hold. Nothing is stored."
         })
 final class PutCommand implements Callable<Integer> {
@@ -128,6 +128,10 @@ final class PutCommand implements Callable<Integer> {
         Path path = file == null || file.toString().equals("-") ? null : file;
         try (InputStream in = path == null ? console.in() : Files.newInputStream(path)) {
             byte[] start = in.readNBytes(HELD_BYTES_MAX + 1);
+            if (start.length == 0 && file == null) {
+                throw new Usage("No VALUE was given, and standard input is empty. Nothing was stored. To store an empty"
+                        + " value, give '' as VALUE, or --file -.");
+            }
             if (start.length <= HELD_BYTES_MAX) {
                 put(client, keyBytes, start, options);
                 return;

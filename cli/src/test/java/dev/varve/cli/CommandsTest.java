@@ -60,6 +60,17 @@ class CommandsTest {
         assertThat(server.entries.values()).containsExactly(BINARY, BINARY);
     }
 
+    /** A forgotten value in a script, or a failed command before a pipe, must not empty a key. */
+    @Test
+    void putTakesAnEmptyInputOnlyIfItIsNamed() {
+        assertThat(varve("put", "a", "old")).isEqualTo(ExitCode.OK);
+        assertThat(varve("put", "a")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("standard input is empty", "--file -");
+        assertThat(server.entries.values()).containsExactly("old".getBytes(UTF_8));
+        assertThat(varve("put", "a", "--file", "-")).isEqualTo(ExitCode.OK);
+        assertThat(server.entries.values()).containsExactly(new byte[0]);
+    }
+
     @Test
     void putRefusesTwoValues() {
         assertThat(varve("put", "a", "v", "--file", "f")).isEqualTo(ExitCode.USAGE);

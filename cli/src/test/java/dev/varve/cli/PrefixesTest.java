@@ -87,4 +87,13 @@ class PrefixesTest {
             assertThat(shell.err()).as(command).contains("A prefix is no pattern");
         }
     }
+
+    @Test
+    void aPatternThatCoversNoKeyFailsADeleteOrAnExport() {
+        for (String command : List.of("del --prefix PREFIX --yes", "export - --prefix PREFIX")) {
+            assertThat(run(command, "@redis-db/12/*")).as(command).isEqualTo(ExitCode.FAILED);
+            assertThat(shell.err()).as(command).contains("A prefix is no pattern", "No key has this prefix");
+            assertThat(run(command, "nothing/")).as(shell::err).isZero();
+        }
+    }
 }

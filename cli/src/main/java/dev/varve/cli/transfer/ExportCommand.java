@@ -163,7 +163,7 @@ public final class ExportCommand implements Callable<Integer> {
         List<Loss> losses = new ArrayList<>();
         try (VarveClient client = connect();
                 progress) {
-            UnfinishedMoves moves = requireNoMove(client, progress::say);
+            UnfinishedMoves moves = checkKeys(client, progress::say);
             for (int attempt = 1; exporter == null; attempt++) {
                 try (Sink sink = open()) {
                     boolean mayBeginAgain = attempt < ATTEMPTS_MAX
@@ -214,7 +214,7 @@ public final class ExportCommand implements Callable<Integer> {
         byte[] prefix = range.prefix() == null || stripPrefix ? new byte[0] : keys.decode(range.prefix());
         long started = console.ticker().nanos();
         try (VarveClient client = connect()) {
-            UnfinishedMoves moves = requireNoMove(client, console::say);
+            UnfinishedMoves moves = checkKeys(client, console::say);
             long count = RedisExport.count(console, client, range.query(keys, start, end));
             Progress progress = Progress.start(console, "export", count, " keys", 1);
             OwnStore source = new OwnStore(client, connection.url(), new Outage(wait, console.ticker(), progress::say));
@@ -238,8 +238,12 @@ public final class ExportCommand implements Callable<Integer> {
         return connection.connect(connection.url(), Outage.clientOptions(wait));
     }
 
-    private UnfinishedMoves requireNoMove(VarveClient client, Consumer<String> say) {
+    /** Refuses a mistaken prefix, and the keys of an unfinished move. */
+    private UnfinishedMoves checkKeys(VarveClient client, Consumer<String> say) {
         Outage outage = new Outage(wait, console.ticker(), say);
+        if (range.prefix() != null && !stale) {
+            Prefixes.requireMeant(keys.decode(range.prefix()), client);
+        }
         UnfinishedMoves moves = stale ? UnfinishedMoves.stale(client, outage) : UnfinishedMoves.of(client, outage);
         String objection = moves.objectionToExport(range.query(keys, start, end));
         if (objection != null) {

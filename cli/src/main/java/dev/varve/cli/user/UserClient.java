@@ -30,8 +30,9 @@ final class UserClient {
     }
 
     /**
-     * Sends requests. If the server demands a secret and none was given, repeats them with the secret that the server
-     * has written for administrators. Only that server gets it: another program may listen on its usual address.
+     * Sends requests. If the server demands a secret, and either none or a data directory was given, repeats them with
+     * the secret that the server has written for administrators. Only that server gets it: another program may listen
+     * on its usual address.
      */
     <T> T run(Function<VarveClient, T> requests) {
         AdminSecret admin;
@@ -40,7 +41,7 @@ final class UserClient {
             try {
                 return requests.apply(client);
             } catch (RefusedException e) {
-                admin = e.status() == UNAUTHENTICATED && connection.secret() == null
+                admin = e.status() == UNAUTHENTICATED && (data != null || connection.secret() == null)
                         ? AdminSecret.find(data, connection.environment())
                         : null;
                 boolean usable = admin != null && admin.isFor(client.servers().getFirst());

@@ -256,6 +256,16 @@ class UserCommandsTest {
     }
 
     @Test
+    void aNamedDataDirectoryAlsoServesBesideADeadSecret() throws IOException {
+        Files.writeString(directory.resolve("admin-secret"), url() + "\n" + ADMIN + "\n");
+        required = ADMIN;
+        shell.environment.put("VARVE_SECRET", "vrv_removed");
+        assertThat(refused("user", "list")).contains("secret");
+        varve("user", "list", "--data", directory.toString());
+        assertThat(secrets).last().isEqualTo("Bearer " + ADMIN);
+    }
+
+    @Test
     void withoutAUrlTheServerOfTheDataDirectoryIsAsked() throws IOException {
         Files.writeString(directory.resolve("admin-secret"), url() + "\n" + ADMIN + "\n");
         required = ADMIN;
