@@ -36,6 +36,7 @@ class LibraryImportTest extends FollowFixture {
 
     private void followAdvice() throws Exception {
         loadLibrary(redis, library("audit", "audit"));
+        await(redis, "INFO persistence", "rdb_bgsave_in_progress:0"); // A refused move leaves its snapshot running.
         send(redis, "FUNCTION DELETE zone", "SAVE");
     }
 
