@@ -232,7 +232,6 @@ class S3RepositoryTest {
         "404, NoSuchBucket, Create the bucket bucket",
         "403, AccessDenied, that they may list the bucket",
         "403, InvalidAccessKeyId, Check AWS_ACCESS_KEY_ID",
-        "400, ExpiredToken, Renew AWS_SESSION_TOKEN",
         "400, AuthorizationHeaderMalformed, Set AWS_REGION",
         "404, '', Check --s3-endpoint"
     })
@@ -247,6 +246,18 @@ class S3RepositoryTest {
                 .isInstanceOf(BackupException.class)
                 .hasMessageContaining(remedy);
         assertThat(bucket.requests).hasSize(3);
+    }
+
+    /** The provider of the credentials may have a new token by then. */
+    @Test
+    void anExpiredTokenIsRetriedAndThenNamesItsRemedy() throws IOException {
+        bucket.faults.add(FakeBucket.error(400, "ExpiredToken"));
+        repository.put("a", out -> out.write(1));
+        bucket.faults.addAll(Collections.nCopies(ATTEMPTS, FakeBucket.error(400, "ExpiredToken")));
+        assertThatThrownBy(() -> get("a"))
+                .isInstanceOf(BackupException.class)
+                .hasMessageContaining("Renew AWS_SESSION_TOKEN");
+        assertThat(bucket.requests).hasSize(2 + ATTEMPTS);
     }
 
     @Test
