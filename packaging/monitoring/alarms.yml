@@ -213,7 +213,7 @@ groups:
   - name: varve-backups
     rules:
       # An old backup is enough while the log archive continues it. A time of the future counts as old. The part after
-      # `or` covers a job without a repository, and nodes of 0.3.0, which have only the metrics without that label.
+      # `or` covers a job without a repository, unless the metric without that label shows a recent backup.
       - alert: VarveBackupTooOld
         expr: |
           (

@@ -170,7 +170,7 @@ class ReferenceTest {
                         .endsWith(".")));
     }
 
-    /** Scripts use what the released versions had. A line may never be taken out of the list. */
+    /** Scripts use what the released versions had. Taking a line out of the list needs an upgrade step. */
     @Test
     void everyReleasedOptionIsThere() throws IOException {
         Set<String> present = new TreeSet<>();

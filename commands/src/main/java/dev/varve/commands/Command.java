@@ -7,7 +7,6 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -127,14 +126,9 @@ public record Command(
         return bytes;
     }
 
-    /** Returns the {@link ClusterLevel} that the cluster or the store must have. */
-    public int level() {
-        int level = onFailure == OnFailure.ABORT ? ClusterLevel.DEADLINES : ClusterLevel.TRANSACTIONS;
-        for (int i = 0; i < operations.size(); i++) {
-            Operation operation = operations.get(i);
-            level = Math.max(level, operation.level());
-        }
-        return operations.isEmpty() ? 0 : level;
+    /** Returns whether one of the operations is an {@link EncodedOperation}. */
+    boolean hasEncoded() {
+        return has(_ -> true);
     }
 
     /** Returns whether one of the operations is an {@link EncodedOperation} with a property. */

@@ -7,7 +7,6 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaMeter;
 import dev.varve.storage.Stored;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.BitSet;
 import java.util.List;
 
@@ -44,9 +43,6 @@ public record EvictKeys(QuotaMeter meter, Quota quota, List<Victim> victims, boo
     public Result apply(KeyView keys) {
         WriteView view = (WriteView) keys;
         view.prior().needThread();
-        if (view.state.level() < ClusterLevel.MORE_REDIS) { // A shard may have yet to copy the level of the root.
-            view.prior().requireLevel(ClusterLevel.MORE_REDIS, "an eviction");
-        }
         BitSet deleted = new BitSet();
         for (int i = 0; i < victims.size() && meter.isFor(quota); i++) {
             Victim victim = victims.get(i);

@@ -7,7 +7,6 @@ import dev.varve.commands.operations.Times;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.Collections;
 import java.util.List;
 import java.util.function.Consumer;
@@ -35,11 +34,11 @@ final class ExpiringPuts {
     }
 
     /**
-     * Returns the command without operations, or null if it needs a run. It does below the level of indexed deadlines,
-     * for a deadline that has passed, and under a quota, which must know how much a put replaces.
+     * Returns the command without operations, or null if it needs a run. It does for a deadline that has passed, and
+     * under a quota, which must know how much a put replaces.
      */
     static @Nullable Command asPlain(Command command, StateReader state) {
-        if (!areAllOf(command) || state.level() < ClusterLevel.MORE_REDIS) {
+        if (!areAllOf(command)) {
             return null;
         }
         Times times = state.times();

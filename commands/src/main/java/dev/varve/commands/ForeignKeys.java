@@ -12,7 +12,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -116,30 +115,9 @@ final class ForeignKeys {
 
     // ---- Large writes ----
 
-    /**
-     * Returns the size from which a spanning write sends new collections in pieces. Below the level of such messages,
-     * only a write that would otherwise be refused does so, since it raises the level.
-     */
+    /** Returns the size from which a spanning write sends new collections in pieces. */
     static long wholeBytesMax(StateReader state) {
-        long bytesMax = Slices.heapBytesMax(state);
-        return state.level() < ClusterLevel.VERSION_0_5 ? bytesMax : Math.min(bytesMax, WHOLE_BYTES_MAX);
-    }
-
-    /** Lets the cluster reach the level at which all nodes understand pieces, or ends the run. */
-    void requireLevelOfPieces() {
-        if (prior.state.level() >= ClusterLevel.VERSION_0_5) {
-            return;
-        }
-        StoreException refusal = prior.raiseLevel(ClusterLevel.VERSION_0_5);
-        if (refusal != null) {
-            throw prior.abort(new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the write has keys in several shards and is too large for one step, so it needs level "
-                            + ClusterLevel.VERSION_0_5 + ": " + refusal.getMessage(),
-                    refusal));
-        } else if (prior.state.level() >= ClusterLevel.VERSION_0_5) {
-            throw prior.stop(RunBudget.Wait.THREAD); // A new level drops the run, so its pieces would be in vain.
-        }
+        return Math.min(Slices.heapBytesMax(state), WHOLE_BYTES_MAX);
     }
 
     /** Returns the sender of the pieces of a spanning write. */

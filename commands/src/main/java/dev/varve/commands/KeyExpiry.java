@@ -150,7 +150,7 @@ public final class KeyExpiry implements AutoCloseable {
     boolean mayReplaceOverdue(WriteBatch changes) {
         long earliest = earliestMicros();
         long now = earliest == NEVER ? 0 : state.clusterMicros();
-        if (earliest > now || !state.hidesOverdue()) {
+        if (earliest > now) {
             return false;
         }
         List<Mutation> mutations = changes.mutations();

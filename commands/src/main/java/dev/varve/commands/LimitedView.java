@@ -22,9 +22,6 @@ abstract class LimitedView implements KeyView {
     /** The memory that the operations {@linkplain #hold keep} themselves. */
     private long heldBytes;
 
-    /** The level that this run has {@linkplain #requireLevel required}. Its state may not show it yet. */
-    private int reachedLevel;
-
     private @Nullable SharedObjects shared;
 
     LimitedView(PriorState prior, StateReader state) {
@@ -88,14 +85,6 @@ abstract class LimitedView implements KeyView {
     public final void requireQuota(byte[] key, long bytes) {
         if (prior.charge != null) {
             prior.charge.requireRoom(key, bytes);
-        }
-    }
-
-    @Override
-    public final void requireLevel(int level, String feature) {
-        if (Math.max(state.level(), reachedLevel) < level) {
-            prior.requireLevel(level, feature);
-            reachedLevel = level;
         }
     }
 

@@ -13,7 +13,6 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.engine.ClusterTime;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.log.Log;
@@ -22,7 +21,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,7 +42,6 @@ public final class LocalSequencer implements AutoCloseable {
     private final Users users;
     private final OverdueKeys overdue;
     private final StoredCounts counts;
-    private final int maxLevel;
     private final List<Consumer<@Nullable StoreException>> timeWaiters = new ArrayList<>();
 
     /** Guarded by {@link #timeWaiters}. */
@@ -54,45 +51,31 @@ public final class LocalSequencer implements AutoCloseable {
     private final OwnedThread time = new OwnedThread("varve-time", this::keepTime);
 
     /**
-     * Writes raise the store to this level if it is below. New stores start at the highest level, others get the level
-     * of the first command that needs one.
-     */
-    private final AtomicInteger levelDue;
-
-    /**
-     * Starts to decide commands. The store must stay open until this is closed.
+     * Starts to decide commands. The first write raises the level of the store, which must stay open until this is
+     * closed.
      *
      * @param coldReads runs reads that may wait for the disk
      */
     public LocalSequencer(Store store, Executor coldReads) {
-        this(store, coldReads, ClusterLevel.HIGHEST);
-    }
-
-    /** @param maxLevel the level that a new store gets with its first write, and that deadlines may give a store */
-    public LocalSequencer(Store store, Executor coldReads, int maxLevel) {
-        this(store, coldReads, maxLevel, Thresholds.DEFAULTS);
+        this(store, coldReads, Thresholds.DEFAULTS);
     }
 
     /** @param thresholds lets tests reach both forms of collections with few rows */
-    public LocalSequencer(Store store, Executor coldReads, int maxLevel, Thresholds thresholds) {
+    public LocalSequencer(Store store, Executor coldReads, Thresholds thresholds) {
         this.store = store;
-        this.maxLevel = maxLevel;
-        this.overdue = OverdueKeys.ofSingle(store, maxLevel);
+        store.writer().raiseLevel();
+        this.overdue = OverdueKeys.ofSingle(store);
         Log log = store.state().log();
-        boolean isNew = log.lastIndex() == 1 && log.recovered().records() == 0;
-        this.levelDue = new AtomicInteger(isNew ? maxLevel : 0);
         this.users = new Users(store.state(), log.clock()::micros, coldReads);
         StoreOptions limits = store.options();
         // The log refuses writes while too many bytes are pending. So large writes wait in the sequencer when they
         // fill three quarters of that limit. The rest is for small writes.
         long valueBytes = PendingCommand.LOG_COPIES * (limits.maxPendingBytes() * 3L / 4);
-        StoredState state = new StoredState(store, users, overdue, thresholds);
+        StoredState state = new StoredState(store, users, thresholds);
         this.counts = state.counts();
         this.sequencer = new WriteSequencer(state, this::prepare, coldReads, SequencerLimits.defaults(), valueBytes);
         log.space().prepareFor(Math.max(limits.maxBatchBytes(), limits.maxValueBytes()));
-        sequencer.raiseLevelBy(this::raise);
         sequencer.allowValuesBy(this::allowValue);
-        raiseForDeadlines();
         time.start();
         sequencer.expiry().start();
         sequencer.sweeper().start();
@@ -105,31 +88,7 @@ public final class LocalSequencer implements AutoCloseable {
 
     /** Submits a command that may wait only until a deadline, on the ticker of the store. */
     public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
-        int level = command.level();
-        if (level > store.state().clusterLevel()) {
-            jumpFirst(); // A deadline that was computed before the jump would come too early.
-            levelDue.accumulateAndGet(level, Math::max);
-        }
         sequencer.submit(command, durability, deadlineNanos, callback);
-    }
-
-    /** Returns the level that the next write gives the store, unless it has a higher one. */
-    public int levelDue() {
-        return levelDue.get();
-    }
-
-    /**
-     * Raises the level of the store.
-     *
-     * @param callback receives null once the store has the level, or why it has not
-     */
-    public void raise(int level, Consumer<@Nullable StoreException> callback) {
-        if (level <= store.state().clusterLevel()) {
-            callback.accept(null);
-            return;
-        }
-        jumpFirst();
-        write(ClusterLevel.row(level), callback);
     }
 
     /** Records that the store has large values, for the nodes that may join it later. Waits for the disk. */
@@ -145,51 +104,20 @@ public final class LocalSequencer implements AutoCloseable {
         }
     }
 
-    /** Lets the time jump to the wall clock before the store has a level at which that happens by itself. */
-    private void jumpFirst() {
-        if (store.state().clusterLevel() < ClusterLevel.USERS) {
-            ClusterTime.jumpFirst(store.state(), store.state().environment().wallMicros());
-        }
-    }
-
     private PreparedWrite prepare(
             WriteBatch batch, @Nullable SystemRows rows, Durability durability, WriteCallback callback) {
-        int level = levelDue.get();
-        boolean raises = level > store.state().clusterLevel();
-        if (rows == null && !raises) {
+        if (rows == null) {
             return store.writer().prepare(batch, durability, callback);
         }
-        FrameEncoder frames = batch.isEmpty() && rows != null
-                ? new FrameEncoder(0)
-                : store.writer().encode(batch);
-        if (rows != null) {
-            rows.addTo(frames);
-        }
-        if (raises) {
-            ClusterLevel.add(frames, level);
-        }
+        FrameEncoder frames =
+                batch.isEmpty() ? new FrameEncoder(0) : store.writer().encode(batch);
+        rows.addTo(frames);
         return store.writer().prepare(batch, frames, durability, callback);
     }
 
     private void keepTime() {
         while (time.pause(TIME_NANOS)) {
-            raiseForDeadlines();
             logTime();
-        }
-    }
-
-    /** Gives a store that has deadlines the level at which every version hides overdue keys. */
-    private void raiseForDeadlines() {
-        int level = store.state().clusterLevel();
-        try {
-            if (level >= ClusterLevel.DEADLINES
-                    && level < ClusterLevel.EXPIRY
-                    && maxLevel >= ClusterLevel.EXPIRY
-                    && overdue.hasDeadlines()) {
-                raise(ClusterLevel.EXPIRY, failure -> {});
-            }
-        } catch (StoreException e) {
-            logger.warn("cannot raise the level for the keys with a deadline; trying again soon", e);
         }
     }
 

@@ -92,7 +92,7 @@ final class Merges implements MergeOrders {
                 return;
             }
             steps.later(() -> host.reach(
-                    ClusterLevel.VERSION_0_5,
+                    ClusterLevel.BASE,
                     0,
                     failure -> steps.locked(() -> {
                         if (failure == null) {

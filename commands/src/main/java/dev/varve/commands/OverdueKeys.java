@@ -6,7 +6,6 @@ import dev.varve.storage.StoreReader;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.DeadlineRow;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +29,6 @@ public final class OverdueKeys {
 
     private final StateMachine state;
     private final NoteReader notes;
-    private final boolean alwaysHidden;
 
     /** False until the leader has told its time. Before, the clock of a member may lack the time that it was off. */
     private volatile boolean clockIsSet;
@@ -41,26 +39,20 @@ public final class OverdueKeys {
     /** Keys that the logged time has not reached have no earlier deadline, apart from the store's new ones. */
     private volatile long earliestMicros;
 
-    private OverdueKeys(Store store, boolean alwaysHidden, boolean clockIsSet) {
+    private OverdueKeys(Store store, boolean clockIsSet) {
         this.state = store.state();
         this.notes = new NoteReader(store);
-        this.alwaysHidden = alwaysHidden;
         this.clockIsSet = clockIsSet;
     }
 
-    /** Hides keys in the store of a member, once its cluster has the level at which all members do that. */
+    /** Hides keys in the store of a member. */
     public static OverdueKeys ofMember(Store store) {
-        return new OverdueKeys(store, false, false);
+        return new OverdueKeys(store, false);
     }
 
-    /** Hides keys in a store without a cluster, if it has the level for that or may take it. */
-    static OverdueKeys ofSingle(Store store, int maxLevel) {
-        return new OverdueKeys(store, maxLevel >= ClusterLevel.EXPIRY, true);
-    }
-
-    /** Returns whether keys are absent from their deadline on. Otherwise they exist until they are deleted. */
-    public boolean areHidden() {
-        return alwaysHidden || state.clusterLevel() >= ClusterLevel.EXPIRY;
+    /** Hides keys in a store without a cluster. */
+    static OverdueKeys ofSingle(Store store) {
+        return new OverdueKeys(store, true);
     }
 
     /** Returns whether a key with this deadline, 0 for none, may have expired. Never blocks. */
@@ -70,9 +62,6 @@ public final class OverdueKeys {
 
     /** Returns the latest deadline that may have passed. The logged time is never later. */
     public long latestMicros(Consistency consistency) {
-        if (!areHidden()) {
-            return 0;
-        }
         return clockIsSet || consistency == Consistency.STALE
                 ? state.log().clock().micros()
                 : Long.MAX_VALUE - 1;
@@ -105,11 +94,6 @@ public final class OverdueKeys {
                 return Math.min(due.firstMicros(), due.unreadMicros());
             }
         }
-    }
-
-    /** Returns whether the store has deadline rows. May read the disk. */
-    public boolean hasDeadlines() {
-        return !notes.keys(DeadlineRow.of(0), DeadlineRow.end(), 1).isEmpty();
     }
 
     /** Called when this member has applied an entry with the present time of the leader. */

@@ -11,7 +11,6 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -49,12 +48,8 @@ final class PieceWriter implements Pieces {
     @Override
     public void begin(Generation generation) {
         requireOwnThread();
-        ForeignKeys foreign = foreignWith(generation);
-        if (foreign == null) {
-            prior.requireLevel(ClusterLevel.LARGE_WRITES); // The sweeper of an older leader could delete the pieces.
+        if (foreignWith(generation) == null) {
             generations.add(generation);
-        } else {
-            foreign.requireLevelOfPieces();
         }
         if (prior.foreign != null && prior.spans()) {
             prior.foreign.pieces().begin();
@@ -73,7 +68,6 @@ final class PieceWriter implements Pieces {
         if (awaitsCommit) {
             prior.requireCommitted(prior.key(base.key(), Need.VERSION));
         }
-        prior.requireLevel(ClusterLevel.LARGE_WRITES);
         Patch patch = new Patch(base, state.random().nextLong() | 1);
         generations.add(patch.generation());
         return patch;

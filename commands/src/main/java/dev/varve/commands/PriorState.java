@@ -380,12 +380,12 @@ final class PriorState extends RunMemory {
 
     /** Returns whether a deadline has passed of which only a lower bound is known. */
     private boolean mayHavePassed(long earliestMicros) {
-        return earliestMicros != Long.MAX_VALUE && earliestMicros <= nowMicros() && state.hidesOverdue();
+        return earliestMicros != Long.MAX_VALUE && earliestMicros <= nowMicros();
     }
 
     /** Returns whether a committed key that a scan has met has expired. The command need not own the key. */
     boolean isGone(byte[] key, long deadlineMicros) {
-        if (deadlineMicros == 0 || deadlineMicros > nowMicros() || !state.hidesOverdue()) {
+        if (deadlineMicros == 0 || deadlineMicros > nowMicros()) {
             return false;
         }
         if (!isIndexed(state.keys(), key, deadlineMicros) && systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
@@ -400,7 +400,7 @@ final class PriorState extends RunMemory {
         if (deadline == 0) {
             return false;
         }
-        if (deadline > nowMicros() || !state.hidesOverdue()) {
+        if (deadline > nowMicros()) {
             earliestLiveMicros = Math.min(earliestLiveMicros, deadline);
             return false;
         }

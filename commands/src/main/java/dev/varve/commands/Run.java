@@ -14,7 +14,6 @@ import dev.varve.storage.Entry;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -314,7 +313,7 @@ final class Run {
      * its row. A script holds its own copies.
      */
     private boolean mayCopyArguments() {
-        return pending.huge && command.has(_ -> true) && Operation.shareOf(command.operations()) == null;
+        return pending.huge && command.hasEncoded() && Operation.shareOf(command.operations()) == null;
     }
 
     /** Drops the changes of all operations, and gives the command this as its only result. */
@@ -328,7 +327,7 @@ final class Run {
         RequestId id = command.request();
         if (id == null || note == null || (changesNothing && id.isLocal())) {
             return null;
-        } else if (command.onFailure() == Command.OnFailure.ABORT || command.level() < ClusterLevel.REDIS) {
+        } else if (command.onFailure() == Command.OnFailure.ABORT || !command.hasEncoded()) {
             return note.counting(id, command.counters(results));
         }
         return note.replying(
@@ -355,7 +354,6 @@ final class Run {
             prior.admitValues(changes);
         }
         if (needsParts(changes, view)) {
-            prior.requireLevel(ClusterLevel.LARGE_WRITES);
             CollectionChanges.of(changes).writeInParts(view.deadlineBytes() + (row == null ? 0 : row.value().length));
             if (command.changes().isEmpty()) { // The view has each key once.
                 CollectionChanges.of(changes).markDistinct();
@@ -390,7 +388,7 @@ final class Run {
                 view.deadlines().expired());
     }
 
-    /** Deadline rows and events count only for a large run. Any other write that fits a batch needs no level. */
+    /** Deadline rows and events count only for a large run. Any other write that fits a batch is one record. */
     private boolean needsParts(WriteBatch changes, WriteView view) {
         long bytes =
                 CollectionChanges.limitedBytes(changes) + (prior.isLarge() ? CollectionChanges.eventBytes(changes) : 0);

@@ -57,10 +57,6 @@ abstract class RunBudget implements ReadCosts {
         @Nullable
         StoreException writePiece(PendingCommand command, WriteBatch rows);
 
-        /** Waits until the cluster has a level. Returns why it has not, or null. */
-        @Nullable
-        StoreException raiseLevel(int level);
-
         /** Waits until all members can take a large value, or throws why they cannot. */
         void allowValue(int bytes);
 
@@ -226,37 +222,5 @@ abstract class RunBudget implements ReadCosts {
             earlierDiskNanos = diskNanos;
         }
         progressed();
-    }
-
-    /** Lets the cluster reach the level that a feature needs, or ends the run. */
-    void requireLevel(int level, String feature) {
-        StoreException refusal = raiseLevel(level);
-        if (refusal != null) {
-            throw abort(new StoreException(
-                    StoreException.Kind.INVALID_ARGUMENT,
-                    feature + " needs level " + level + ": " + refusal.getMessage(),
-                    refusal));
-        }
-    }
-
-    /** Waits until the cluster has a level. Returns why it has not, or null. */
-    @Nullable
-    StoreException raiseLevel(int level) {
-        beforeDisk();
-        StoreException refusal = host.raiseLevel(level);
-        afterDisk();
-        return refusal;
-    }
-
-    /** Lets the cluster reach the level that a write of more than one batch needs, or ends the run. */
-    void requireLevel(int level) {
-        StoreException refusal = raiseLevel(level);
-        if (refusal != null) {
-            throw abort(new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the write exceeds the limit of " + state.batchBytesMax() + " bytes (--max-batch-bytes), and so"
-                            + " needs level " + level + ": " + refusal.getMessage(),
-                    refusal));
-        }
     }
 }

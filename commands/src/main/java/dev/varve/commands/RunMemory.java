@@ -4,13 +4,11 @@ import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.WorkRefusal;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
@@ -174,11 +172,6 @@ abstract class RunMemory extends RunBudget {
         } else if (foreign != null && foreign.spans()) {
             throw abort(ForeignKeys.tooLarge("store", bytes, limits.writeBytesMax(), foreign.remedy()));
         } else if (limits.hasLargeValues()) {
-            if (state.level() < ValueLimitRow.LEVEL) {
-                requireLevel(
-                        ValueLimitRow.LEVEL,
-                        "a value of more than " + limits.writeBytesMax() + " bytes (--max-value-bytes)");
-            }
             beforeDisk();
             try {
                 host.allowValue(Math.min(bytes, limits.valueBytesMax()));
@@ -225,7 +218,7 @@ abstract class RunMemory extends RunBudget {
                         || Operation.shareOf(command.operations()) != null
                         || command.has(EncodedOperation::setsMany))
                 && command.onFailure() == Command.OnFailure.CONTINUE
-                && command.level() >= ClusterLevel.REDIS
+                && command.hasEncoded()
                 && !command.has(EncodedOperation::isInPipeline);
     }
 

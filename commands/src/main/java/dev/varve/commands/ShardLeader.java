@@ -213,8 +213,8 @@ public final class ShardLeader {
     }
 
     /**
-     * Splits this shard by one write. The cluster must have the level of shards. The order may be repeated: it succeeds
-     * if the shard has this child. It fails with {@link WrongShard} if the descriptor has another version.
+     * Splits this shard by one write. The order may be repeated: it succeeds if the shard has this child. It fails
+     * with {@link WrongShard} if the descriptor has another version.
      *
      * @param key the first key of the child; null enables shards, on the root
      * @param members the present members, which become those of the child

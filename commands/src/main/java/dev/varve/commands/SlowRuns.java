@@ -6,7 +6,6 @@ import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
@@ -38,7 +37,6 @@ final class SlowRuns implements RunBudget.Host {
     /** Guarded by the lock, except for {@link ExpiryPin#blocksOthers}. */
     private final ExpiryPin pin;
 
-    private volatile WriteSequencer.Raising raising = (level, callback) -> callback.accept(null);
     private volatile IntConsumer allowing = bytes -> {};
 
     /** When {@link Progress} was last spread. */
@@ -67,11 +65,6 @@ final class SlowRuns implements RunBudget.Host {
         this.pool = pool;
         this.memory = memory;
         this.spreadNanos = state.nanos();
-    }
-
-    /** See {@link WriteSequencer#raiseLevelBy}. */
-    void raiseLevelBy(WriteSequencer.Raising way) {
-        raising = way;
     }
 
     /** See {@link WriteSequencer#allowValuesBy}. */
@@ -270,13 +263,6 @@ final class SlowRuns implements RunBudget.Host {
     @Override
     public void allowValue(int bytes) {
         allowing.accept(bytes);
-    }
-
-    @Override
-    public @Nullable StoreException raiseLevel(int level) {
-        CompletableFuture<Optional<StoreException>> refusal = new CompletableFuture<>();
-        raising.require(level, failure -> refusal.complete(Optional.ofNullable(failure)));
-        return refusal.join().orElse(null);
     }
 
     @Override

@@ -15,6 +15,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.versions.RowOwners;
@@ -111,12 +112,9 @@ public interface StateReader {
     /** Returns random numbers that no other node or process repeats. */
     RandomGenerator random();
 
-    /** Returns whether a key counts as absent from its deadline on, and not only when it has been deleted. */
-    boolean hidesOverdue();
-
-    /** Returns a level that the cluster certainly has. */
+    /** Returns the {@link ClusterLevel} whose formats a write may have. */
     default int level() {
-        return 0;
+        return ClusterLevel.BASE;
     }
 
     /** Returns whether the disk is full, so that only writes which free space are taken. */

@@ -18,9 +18,11 @@ import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreReader;
+import dev.varve.storage.StoreWriter;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.io.Witness;
@@ -42,33 +44,34 @@ public final class StoredState implements StateReader {
 
     private final StateMachine state;
     private final StoreReader reader;
+    private final StoreWriter writer;
     private final NoteReader notes;
     private final ValueLimits limits;
     private final int batchBytesMax;
     private final Thresholds thresholds;
     private final RandomGenerator random;
     private final Supplier<Users> users;
-    private final OverdueKeys overdue;
     private final StoredCounts counts;
     private final NodeQuotas quotas;
 
     /** @param users the users of the store */
-    public StoredState(Store store, Users users, OverdueKeys overdue) {
-        this(store, users, overdue, Thresholds.DEFAULTS);
+    public StoredState(Store store, Users users) {
+        this(store, users, Thresholds.DEFAULTS);
     }
 
     /** @param users returns the users whose rights count. For a shard they are those of its node's root */
-    public StoredState(Store store, Supplier<Users> users, OverdueKeys overdue) {
-        this(store, users, overdue, Thresholds.DEFAULTS);
+    public StoredState(Store store, Supplier<Users> users) {
+        this(store, users, Thresholds.DEFAULTS);
     }
 
-    StoredState(Store store, Users users, OverdueKeys overdue, Thresholds thresholds) {
-        this(store, () -> users, overdue, thresholds);
+    StoredState(Store store, Users users, Thresholds thresholds) {
+        this(store, () -> users, thresholds);
     }
 
-    private StoredState(Store store, Supplier<Users> users, OverdueKeys overdue, Thresholds thresholds) {
+    private StoredState(Store store, Supplier<Users> users, Thresholds thresholds) {
         this.state = store.state();
         this.reader = store.reader();
+        this.writer = store.writer();
         this.batchBytesMax = store.options().maxBatchBytes();
         this.thresholds = thresholds;
         // The revision keeps the generations of a store apart even if its environment repeats its numbers.
@@ -77,7 +80,6 @@ public final class StoredState implements StateReader {
         this.notes = new NoteReader(store);
         this.limits = NodeLimits.of(store).own();
         this.users = users;
-        this.overdue = overdue;
         this.counts = new StoredCounts(store);
         this.quotas = NodeQuotas.of(state);
     }
@@ -216,12 +218,7 @@ public final class StoredState implements StateReader {
 
     @Override
     public int level() {
-        return state.clusterLevel();
-    }
-
-    @Override
-    public boolean hidesOverdue() {
-        return overdue.areHidden();
+        return Math.max(ClusterLevel.BASE, writer.level());
     }
 
     @Override

@@ -12,7 +12,6 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -36,11 +35,6 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
     @Override
     default List<byte[]> keysWithValue() {
         return List.of();
-    }
-
-    @Override
-    default int level() {
-        return ClusterLevel.VERSION_0_5;
     }
 
     /** A long upload must survive a change of the leader. */

@@ -67,14 +67,6 @@ public final class WriteSequencer {
     /** The deadline of a command that may wait for any time. */
     public static final long NO_DEADLINE = Long.MIN_VALUE;
 
-    /** Raises the level of the cluster. */
-    @FunctionalInterface
-    public interface Raising {
-
-        /** Passes null to the callback once the cluster has the level, or why it has not. */
-        void require(int level, Consumer<@Nullable StoreException> callback);
-    }
-
     private final StateReader state;
     final ThreadShare largeRuns;
     final SlowRuns slowRuns;
@@ -402,11 +394,6 @@ public final class WriteSequencer {
     /** Sets who learns of each committed write that deletes ranges of keys. It must be quick, and must not throw. */
     public void onRangeDelete(BiConsumer<Sender, List<KeyRange>> listener) {
         rangeDeletes = listener;
-    }
-
-    /** Sets how a slow run gets the level that only its size shows it to need. */
-    public void raiseLevelBy(Raising way) {
-        slowRuns.raiseLevelBy(way);
     }
 
     /**

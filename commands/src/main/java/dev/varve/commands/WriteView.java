@@ -27,7 +27,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.Stored;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -71,9 +70,6 @@ final class WriteView extends LimitedView {
     private final Sender sender;
     private final Times times;
     private @Nullable RandomGenerator random;
-
-    /** Whether new deadlines of strings are indexed, and need no rows. */
-    private final boolean indexesDeadlines;
 
     private final Map<HeldKey, Change> changes = new LinkedHashMap<>(4);
 
@@ -261,7 +257,6 @@ final class WriteView extends LimitedView {
         this.pending = pending;
         this.sender = pending.command.sender();
         this.times = pending.times();
-        this.indexesDeadlines = state.level() >= ClusterLevel.MORE_REDIS;
     }
 
     // ---- For operations: keys ----
@@ -363,13 +358,11 @@ final class WriteView extends LimitedView {
         }
     }
 
-    /** Only a string that cannot stay plain may raise the level. */
     private boolean needsChunks(byte[] key, int length) {
         return length > limits().valueBytesMax()
                 || (length > state.thresholds().plainBytesMax()
                         && ChunkedString.allowsKey(key)
-                        && state.batchBytesMax() >= state.thresholds().plainBytesMax() // Chunks must fit.
-                        && state.level() >= ClusterLevel.VERSION_0_5);
+                        && state.batchBytesMax() >= state.thresholds().plainBytesMax()); // Chunks must fit.
     }
 
     /** Gives a plain string a new length, and returns the array in which it can be changed. */
@@ -458,7 +451,7 @@ final class WriteView extends LimitedView {
     /** A deadline that is kept stays as it is: with its row, or without one if a program has set it. */
     private boolean isIndexed(StoredValue now, Change change) {
         long deadline = now.deadlineMicros();
-        return indexesDeadlines && now.isPlain() && deadline != 0 && deadline != change.formerMicros;
+        return now.isPlain() && deadline != 0 && deadline != change.formerMicros;
     }
 
     private boolean hasPassed(long deadlineMicros, long presentMicros) {
@@ -604,9 +597,6 @@ final class WriteView extends LimitedView {
                     "the key of a " + (type == KeyType.STRING ? "chunked " : "") + type.text() + " has " + key.length
                             + " bytes, the limit is " + RowKeys.KEY_BYTES_MAX
                             + ". Only a string up to --max-value-bytes may have a longer key");
-        } else if (type == KeyType.STRING) {
-            require(Right.Kind.WRITE, key); // A reader must not raise the level.
-            requireLevel(ClusterLevel.VERSION_0_5, "a string above --max-value-bytes");
         }
         HeldKey name = new HeldKey(key);
         replace(name, StoredValue.withoutBytes(type, deadlineMicros));
@@ -956,8 +946,6 @@ final class WriteView extends LimitedView {
         long dueMicros = HashRows.dueMicros(collection.rows.type(), collection.rows.fields());
         if (dueMicros == 0) {
             return 0;
-        } else if (state.level() < ClusterLevel.MORE_REDIS) { // A script or an import has set a deadline.
-            prior.requireLevel(ClusterLevel.MORE_REDIS, "the deadline of a field of a hash");
         }
         if (dueMicros != keyMicros && (collection.origin == null || dueMicros != collection.origin.fieldsDueMicros())) {
             deadlines.move(collection.name.key, 0, dueMicros);

@@ -62,6 +62,11 @@ final class ExpiryTest {
         return Commands.of(List.of(new Operation.Set(key, ONE, Expiry.in(lifetimeMicros))));
     }
 
+    /** Stores a string as older versions did: its deadline has a row. */
+    private void storeOld(byte[] key, long lifetimeMicros) {
+        log.preloadWithRow(key, ONE, log.timeMicros + lifetimeMicros);
+    }
+
     private static Command renew(byte[] key) {
         return Commands.transact(new Operation.Expire(key, Expiry.in(1000), Operation.Expire.Deadlines.ALWAYS, null));
     }
@@ -77,7 +82,7 @@ final class ExpiryTest {
     @Test
     void aKeyIsDeletedAtItsDeadlineAndNotBefore() {
         log.timeMicros = 100;
-        finish(expiring(A, 50));
+        storeOld(A, 50);
         log.timeMicros = 149;
         assertThat(finish(Commands.of(List.of(new EndKeys(rows(), false)))).counters)
                 .containsExactly(1);
@@ -93,8 +98,8 @@ final class ExpiryTest {
 
     @Test
     void aRowWhoseKeyCannotBeReadIsSetAsideWithItsDeadline() {
-        finish(expiring(A, 50));
-        finish(expiring(B, 60));
+        storeOld(A, 50);
+        storeOld(B, 60);
         DueKeys due = DueKeys.read(log, DeadlineRow.of(0), 100, 10, true)
                 .withReadableRows(row -> DeadlineRow.deadlineMicros(row) != 50);
         assertThat(due.rows()).containsExactly(DeadlineRow.of(60, B));
@@ -107,29 +112,29 @@ final class ExpiryTest {
         finish(expiring(A, 50));
         submit(expiring(A, 1000));
         log.timeMicros = 50;
-        Answer end = submit(Commands.of(List.of(new EndKeys(rows(), false, log.revision()))));
+        Answer end = submit(Commands.of(List.of(new EndKeys(log.indexedUntil(50), false, log.revision()))));
         log.fail(new StoreException(StoreException.Kind.OVERLOADED, "too many writes"), false);
         finish();
         assertThat(end.failure).isNotNull();
     }
 
     @Test
-    void anOperationReplacesOrDeletesTheRowOfItsKey() {
-        submit(expiring(A, 50));
-        finish(expiring(A, 60));
-        finish(expiring(A, 70));
-        assertThat(rows()).containsExactly(DeadlineRow.of(70, A));
+    void anOperationDeletesTheRowOfAnOldStringAndIndexesItsNewDeadline() {
+        storeOld(A, 50);
+        storeOld(B, 50);
+        submit(renew(A));
+        finish(Commands.transact(new Operation.Expire(A, Expiry.in(70), Operation.Expire.Deadlines.ALWAYS, null)));
+        assertThat(rows()).containsExactly(DeadlineRow.of(50, B));
 
         finish(Commands.transact(new Operation.Copy(A, B, true, true)));
-        assertThat(rows()).containsExactly(DeadlineRow.of(70, B));
-        finish(Commands.transact(new Operation.Set(B, ONE)));
         assertThat(rows()).isEmpty();
+        assertThat(log.indexedUntil(Long.MAX_VALUE)).containsExactly(DeadlineRow.of(70, B));
     }
 
     @Test
     void anIncrementKeepsTheDeadlineAndAPutRemovesIt() {
-        submit(expiring(A, 50));
-        submit(expiring(B, 50));
+        storeOld(A, 50);
+        storeOld(B, 50);
         finish(Commands.increment(A, 1));
         submit(Commands.increment(A, 1));
         finish(Commands.put(B, ONE));
@@ -172,7 +177,7 @@ final class ExpiryTest {
 
         assertThat(log.ended).extracting(FakeLog.Ended::deadlineMicros).containsExactly(50L);
         assertThat(sequencer.stats().expiry().expired()).isEqualTo(1);
-        assertThat(rows()).containsExactly(DeadlineRow.of(500, A));
+        assertThat(log.indexedUntil(Long.MAX_VALUE)).containsExactly(DeadlineRow.of(500, A));
     }
 
     @Test
@@ -184,7 +189,7 @@ final class ExpiryTest {
                 Commands.write(new WriteBatch().delete(A)),
                 Commands.write(new WriteBatch().deleteRange(KeyRange.prefix(A))));
         for (Command write : writes) {
-            finish(expiring(A, 50));
+            storeOld(A, 50);
             log.timeMicros += 50;
             finish(Commands.put(B, ONE));
             assertThat(rows()).hasSize(1);
@@ -194,17 +199,6 @@ final class ExpiryTest {
             assertThat(rows()).isEmpty();
         }
         assertThat(log.ended).extracting(FakeLog.Ended::deadlineMicros).containsExactly(50L, 100L, 150L);
-    }
-
-    @Test
-    void belowItsLevelAKeyExistsUntilItIsDeleted() {
-        log.hidesOverdue = false;
-        finish(expiring(A, 50));
-        log.timeMicros = 60;
-
-        assertThat(finish(Commands.increment(A, 1)).counters).containsExactly(2);
-        assertThat(log.deadline(A)).isEqualTo(50);
-        assertThat(log.passedMicros()).isZero();
     }
 
     @Test
@@ -304,8 +298,8 @@ final class ExpiryTest {
 
     @Test
     void theEndOfKeysWaitsForNothingUnlessItIsToldTo() {
-        submit(expiring(A, 50));
-        finish(expiring(B, 50));
+        storeOld(A, 50);
+        storeOld(B, 50);
         log.timeMicros = 50;
         log.setCold(A, true);
         Answer first = submit(due());
@@ -327,7 +321,7 @@ final class ExpiryTest {
     @Test
     void theSweepFindsTheRowsOfDeletedAndOverwrittenKeys() {
         log.timeMicros = 1;
-        IntStream.range(0, 25).forEach(i -> submit(expiring(new byte[] {(byte) i}, 1L << 50)));
+        IntStream.range(0, 25).forEach(i -> storeOld(new byte[] {(byte) i}, 1L << 50));
         submit(Commands.put(new byte[] {3}, ONE));
         finish(Commands.write(new WriteBatch().deleteRange(KeyRange.atLeast(new byte[] {10}))));
         DeadlineSweep sweep = new DeadlineSweep(log);
@@ -348,8 +342,7 @@ final class ExpiryTest {
     @Test
     void afterAPassWithoutStaleRowsTheSweepRestsWhileTheStoreIsInUse() {
         log.timeMicros = 1L << 40;
-        IntStream.range(0, 10).forEach(i -> submit(expiring(Numbers.text(i), 1L << 50)));
-        log.commitAll();
+        IntStream.range(0, 10).forEach(i -> storeOld(Numbers.text(i), 1L << 50));
         log.peekMicros = 9_000; // A pass takes 90 ms, and the rest after it 45 s.
         DeadlineSweep sweep = new DeadlineSweep(log);
         sweep.step(100);
@@ -382,10 +375,10 @@ final class ExpiryTest {
     @Test
     void theSweepLeavesOutARowThatAClientHasReplacedMeanwhile() {
         log.timeMicros = 1L << 40;
-        finish(expiring(A, 1L << 50));
+        storeOld(A, 1L << 50);
         DeadlineSweep sweep = new DeadlineSweep(log);
         sweep.step(10);
-        log.beforePeek = () -> finish(expiring(A, 1L << 51));
+        log.beforePeek = () -> finish(renew(A));
 
         assertThat(sweep.step(10)).isEmpty();
         assertThat(sweep.keys()).isEqualTo(1);
@@ -394,8 +387,7 @@ final class ExpiryTest {
     @Test
     void inABusyStoreTheSweepPausesLongerUntilItFindsAStaleRow() {
         log.timeMicros = 1L << 40;
-        IntStream.range(10, 99).forEach(i -> submit(expiring(Numbers.text(i), 1L << 50)));
-        log.commitAll();
+        IntStream.range(10, 99).forEach(i -> storeOld(Numbers.text(i), 1L << 50));
         finish(Commands.put(Numbers.text(35), ONE));
         log.peekMicros = 100; // A step takes 2 ms.
         DeadlineSweep sweep = new DeadlineSweep(log);
@@ -414,8 +406,7 @@ final class ExpiryTest {
     @Test
     void inAQuietStoreTheSweepHurriesUntilItsSavingsAreSpent() {
         log.timeMicros = 1L << 40;
-        IntStream.range(0, 900).forEach(i -> submit(expiring(Numbers.text(i), 1L << 50)));
-        log.commitAll();
+        IntStream.range(0, 900).forEach(i -> storeOld(Numbers.text(i), 1L << 50));
         log.peekMicros = 12_500;
         DeadlineSweep sweep = new DeadlineSweep(log);
         sweep.step(8);

@@ -105,6 +105,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     final TreeMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
 
     private final TreeSet<byte[]> heads = new TreeSet<>(Arrays::compareUnsigned);
+    /** The keys whose last put had an indexed deadline. */
+    private final TreeSet<byte[]> indexed = new TreeSet<>(Arrays::compareUnsigned);
+
     private final RandomGenerator random = new SplittableRandom(1);
 
     private final ArrayDeque<Accepted> accepted = new ArrayDeque<>();
@@ -143,9 +146,6 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     record Ended(byte[] key, long revision, long deadlineMicros) {}
 
     ValueLimits limits = ValueLimits.of(StoreOptions.defaults());
-
-    /** Whether the store has the level at which keys are absent from their deadline on. */
-    boolean hidesOverdue = true;
 
     /** The accesses that no sender may make. */
     BiPredicate<Right.Kind, byte[]> forbidden = (right, key) -> false;
@@ -212,11 +212,6 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     @Override
     public List<KeyRange> readable(Sender sender, KeyRange range) {
         return readable.apply(range);
-    }
-
-    @Override
-    public boolean hidesOverdue() {
-        return hidesOverdue;
     }
 
     @Override
@@ -403,12 +398,16 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
         }
         revision++;
         lastBatch = next.batch;
-        for (Mutation mutation : next.batch.mutations()) {
-            switch (mutation) {
+        for (int i = 0; i < next.batch.size(); i++) {
+            switch (next.batch.mutations().get(i)) {
                 case Mutation.OfValue put -> {
                     state.put(put.key(), new Entry(put.key(), put.value(), revision));
                     deadlines.put(put.key(), put.deadlineMicros());
                     heads.remove(put.key());
+                    indexed.remove(put.key());
+                    if (CollectionChanges.isIndexed(next.batch, i)) {
+                        indexed.add(put.key());
+                    }
                     if (CollectionChanges.isHead(next.batch, put)) {
                         heads.add(put.key());
                     }
@@ -476,13 +475,27 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
         return any;
     }
 
-    /** Returns the command that ends all keys whose deadline has passed, or null if there is none. */
+    @Override
+    public Boolean isIndexed(byte[] key, long deadlineMicros, boolean resident) {
+        return indexed.contains(key) && deadline(key) == deadlineMicros;
+    }
+
+    /** Returns the keys with an indexed deadline up to a time, as deadline rows in their order. */
+    List<byte[]> indexedUntil(long micros) {
+        return indexed.stream()
+                .filter(key -> deadline(key) != 0 && deadline(key) <= micros)
+                .map(key -> DeadlineRow.of(deadline(key), key))
+                .sorted(Arrays::compareUnsigned)
+                .toList();
+    }
+
+    /** Returns the command that ends the due keys with a row, or else those of the index; null if none is due. */
     @Nullable
     Command expireDue() {
-        List<byte[]> due = noteKeys(DeadlineRow.of(0), DeadlineRow.of(timeMicros + 1), Integer.MAX_VALUE);
-        return due.isEmpty()
-                ? null
-                : Commands.of(List.of(new EndKeys(due, false))).by(Sender.SYSTEM);
+        List<byte[]> rows = noteKeys(DeadlineRow.of(0), DeadlineRow.of(timeMicros + 1), Integer.MAX_VALUE);
+        EndKeys end =
+                rows.isEmpty() ? new EndKeys(indexedUntil(timeMicros), false, revision) : new EndKeys(rows, false);
+        return end.rows().isEmpty() ? null : Commands.of(List.of(end)).by(Sender.SYSTEM);
     }
 
     /** Returns the time up to which the applied log says that deadlines have passed. */
@@ -579,9 +592,18 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     long preload(byte[] key, byte[] value) {
         revision++;
         deadlines.remove(key);
+        indexed.remove(key);
         heads.remove(key);
         state.put(key, new Entry(key, value, revision));
         return revision;
+    }
+
+    /** Like {@link #preload}, for a string whose deadline has a row, as stores below level 8 have them. */
+    void preloadWithRow(byte[] key, byte[] value, long deadlineMicros) {
+        preload(key, value);
+        deadlines.put(key, deadlineMicros);
+        byte[] row = DeadlineRow.of(deadlineMicros, key);
+        notes.put(row, new Entry(row, new byte[0], revision));
     }
 
     /** Returns all applied keys. */

@@ -18,11 +18,15 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.DeadlineRow;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
@@ -36,25 +40,32 @@ import org.junit.jupiter.api.Timeout;
 final class IndexedDeadlinesTest {
 
     private static final byte[] ONE = {'1'};
+    private static final StoreOptions OPTIONS = StoreOptions.defaults().withSegmentBytes(4 << 20);
 
     private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
     private Store store;
     private LocalSequencer local;
 
+    /** Begins with a string whose deadline has a row, as stores below level 8 have them. */
     @BeforeEach
     void start() {
-        open(ClusterLevel.REDIS);
-        write(new Write().put(bytes("old"), ONE, ofHours(1)));
-        CompletableFuture<Boolean> raised = new CompletableFuture<>();
-        local.raise(ClusterLevel.MORE_REDIS, failure -> raised.complete(failure == null));
-        assertThat(raised.join()).isTrue();
-        until(() -> store.state().clusterLevel() == ClusterLevel.MORE_REDIS);
+        try (Store old = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+            long deadline = old.state().log().clock().micros() + TimeUnit.HOURS.toMicros(1);
+            WriteBatch put = new WriteBatch().put(bytes("old"), ONE, deadline);
+            FrameEncoder frames = old.writer()
+                    .encode(put)
+                    .add(FrameKind.PUT, false, Frames.SYSTEM, DeadlineRow.of(deadline, bytes("old")), new byte[0]);
+            old.writer()
+                    .prepare(put, ClusterLevel.add(frames, ClusterLevel.REDIS), Durability.MAJORITY, (_, _) -> {})
+                    .submit();
+        }
+        open();
+        assertThat(store.state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
     }
 
-    private void open(int maxLevel) {
-        store = Store.open(
-                CheckedStore.DIRECTORY, StoreOptions.defaults().withSegmentBytes(4 << 20), machine.environment());
-        local = new LocalSequencer(store, Thread::startVirtualThread, maxLevel);
+    private void open() {
+        store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
+        local = new LocalSequencer(store, Thread::startVirtualThread);
     }
 
     @AfterEach
@@ -226,7 +237,7 @@ final class IndexedDeadlinesTest {
         write(new Write().put(bytes("due"), ONE, ofMinutes(1)).put(bytes("renewed"), ONE, ofMinutes(1)));
         store.flush();
         stopExpiry();
-        StateReader state = new StoredState(store, local.users(), local.overdue());
+        StateReader state = new StoredState(store, local.users());
         DueKeys due = DueKeys.read(state, DeadlineRow.of(0), state.clusterMicros() + 120_000_000, 10, true);
         assertThat(due.indexed()).hasSize(2);
         write(new Write().put(bytes("renewed"), ONE, ofHours(1)));
@@ -272,7 +283,7 @@ final class IndexedDeadlinesTest {
         assertThat(expired()).isEqualTo(keys);
         close();
 
-        open(ClusterLevel.HIGHEST);
+        open();
         assertThat(new NoteReader(store)
                         .indexedKeys(DeadlineRow.of(0), Long.MAX_VALUE, keys, false)
                         .passed())

@@ -52,7 +52,7 @@ final class KeyRowsModelTest {
     void collectionsEqualSortedMapsAndNoRowLeaks(@TempDir Path directory) {
         try (Store store = Store.open(directory, StoreOptions.defaults())) {
             Users users = new Users(store.state(), () -> 0, Runnable::run);
-            StoredState state = new StoredState(store, users, OverdueKeys.ofMember(store), RandomSteps.TINY);
+            StoredState state = new StoredState(store, users, RandomSteps.TINY);
             WriteSequencer sequencer = new WriteSequencer(state, this::prepare, pool, SequencerLimits.defaults());
             states.add(new SequencerModel.State(Map.of(), 0, ""));
             int steps = Integer.getInteger("rows.steps", 6000);
@@ -111,7 +111,7 @@ final class KeyRowsModelTest {
             case 0 -> Commands.put(key(), new byte[] {1});
             case 1 -> Commands.delete(key());
             case 2 -> Commands.write(new WriteBatch().deleteRange(KeyRange.closed(key(), key())));
-            case 3 -> Commands.transact(new Operation.Set(key(), new byte[] {2}));
+            case 3 -> Commands.transact(new Operation.Set(key(), new byte[] {2}), steps()); // Alone it is a plain put.
             case 4 -> Commands.transact(steps(), new Operation.Delete(key(), null), steps());
             case 5, 6 ->
                 Commands.transact(steps(), new Operation.Copy(key(), key(), random.nextBoolean(), true), steps());

@@ -17,7 +17,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.memory.Account;
@@ -28,7 +27,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -61,9 +59,7 @@ final class LargeRunTest implements Proposer {
 
     private final ExecutorService committer = Executors.newSingleThreadExecutor();
     private final ExecutorService pool = Executors.newCachedThreadPool();
-    private final List<Integer> levels = new CopyOnWriteArrayList<>();
     private volatile Runnable beforeCommit = () -> {};
-    private volatile @Nullable StoreException levelRefusal;
 
     private final BlockingQueue<Runnable> wakeUps = new LinkedBlockingQueue<>();
 
@@ -102,13 +98,8 @@ final class LargeRunTest implements Proposer {
                 StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES).withMaxBatchBytes(BATCH_BYTES),
                 new Environment(system.files(), system.ticker(), system.wallClock(), system.random(), heapBytes)
                         .with(allocator));
-        StateReader state =
-                new StoredState(store, new Users(store.state(), () -> 0, Runnable::run), OverdueKeys.ofMember(store));
+        StateReader state = new StoredState(store, new Users(store.state(), () -> 0, Runnable::run));
         sequencer = new WriteSequencer(state, this, pool, SequencerLimits.defaults());
-        sequencer.raiseLevelBy((level, callback) -> {
-            levels.add(level);
-            callback.accept(levelRefusal);
-        });
         for (int i = 0; i < KEYS; i += 100) {
             WriteBatch batch = new WriteBatch();
             for (int j = i; j < i + 100; j++) {
@@ -352,7 +343,7 @@ final class LargeRunTest implements Proposer {
         assertThat(revision(script(view -> deleteJobs(view, 0, KEYS)))).isEqualTo(before + 1);
 
         assertThat(exists(job(0)) || exists(job(KEYS - 1))).isFalse();
-        assertThat(levels).containsExactly(ClusterLevel.LARGE_WRITES);
+        assertThat(store.state().partSteps()).isPositive();
     }
 
     @Test
@@ -367,12 +358,12 @@ final class LargeRunTest implements Proposer {
             view.put(job(11), bytes("set again"), 0);
         }));
 
-        assertThat(levels).containsExactly(ClusterLevel.LARGE_WRITES);
+        assertThat(store.state().partSteps()).isPositive();
         assertThat(IntStream.range(0, KEYS).filter(i -> exists(job(i)))).containsExactly(1, 11);
     }
 
     @Test
-    void anAbsentKeyCostsLessThanItsNameAndNoLevel() {
+    void anAbsentKeyCostsLessThanItsName() {
         int keys = RUN_BYTES / 50;
 
         revision(script(view -> {
@@ -383,7 +374,7 @@ final class LargeRunTest implements Proposer {
             view.delete(job(0));
         }));
 
-        assertThat(levels).isEmpty();
+        assertThat(store.state().partSteps()).isZero();
     }
 
     @Test
@@ -469,18 +460,15 @@ final class LargeRunTest implements Proposer {
         assertThat(((Outcome.Committed) outcome.join()).results().getFirst().value())
                 .hasSize(RUN_BYTES / 4);
         assertThat(exists(job(0))).isFalse();
-        assertThat(levels).isEmpty();
+        assertThat(store.state().partSteps()).isZero();
     }
 
     @Test
-    void withoutTheLevelAndInAPipelineTheLimitOfABatchHolds() {
+    void inAPipelineTheLimitOfABatchHolds() {
         Consumer<KeyView> drain = view -> deleteJobs(view, 0, KEYS);
         assertThat(refusal(submit(Commands.transact(new Script(drain, List.of(QUEUE), true)))))
                 .contains("--max-batch-bytes");
-        assertThat(levels).isEmpty();
-
-        levelRefusal = new StoreException(StoreException.Kind.INVALID_ARGUMENT, "node 'c' is too old");
-        assertThat(refusal(script(drain))).contains("--max-batch-bytes", "level 6", "node 'c' is too old");
+        assertThat(exists(job(0))).isTrue();
     }
 
     @Test

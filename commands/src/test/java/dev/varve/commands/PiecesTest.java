@@ -91,7 +91,7 @@ final class PiecesTest {
         Node(Thresholds thresholds, StoreOptions options) {
             store = Store.open(directory.resolve("node" + nodes.size()), options);
             Users users = new Users(store.state(), () -> 0, Runnable::run);
-            StoredState state = new StoredState(store, users, OverdueKeys.ofMember(store), thresholds);
+            StoredState state = new StoredState(store, users, thresholds);
             sequencer = new WriteSequencer(state, this, pool, SequencerLimits.defaults());
             nodes.add(this);
         }
@@ -409,20 +409,6 @@ final class PiecesTest {
         node.awaitSweep();
 
         assertThat(node.stored().keys()).isEqualTo(patched.keys());
-    }
-
-    @Test
-    void piecesNeedTheLevel() {
-        Node node = new Node(PIECES);
-        node.write(fill(A));
-        Map<Byte, String> before = node.contents();
-        node.sequencer.raiseLevelBy((level, callback) ->
-                callback.accept(new StoreException(StoreException.Kind.INVALID_ARGUMENT, "node 'b' is too old")));
-
-        for (Command command : List.of(change(1), rename())) {
-            assertThat(refusal(node.submit(command).join())).contains("--max-batch-bytes", "level 6", "node 'b'");
-            assertThat(node.contents()).isEqualTo(before);
-        }
     }
 
     @Test

@@ -111,10 +111,11 @@ final class RandomInterleaving {
         for (Entry entry : log.entries()) {
             long deadline = log.deadline(entry.key());
             assertThat(deadline == 0
+                            || log.isIndexed(entry.key(), deadline, false)
                             || log.lookupNote(DeadlineRow.of(deadline, entry.key()), false)
                                             .entry()
                                     != null)
-                    .as("each deadline has its row")
+                    .as("each deadline is indexed, or has its row")
                     .isTrue();
         }
         states.add(new SequencerModel.State(contents.keys(), log.passedMicros(), log.refused));
@@ -288,9 +289,7 @@ final class RandomInterleaving {
             case 14 ->
                 chance(30)
                         ? Command.logTime(log.timeMicros)
-                        : Commands.of(List.of(new EndKeys(
-                                        log.noteKeys(DeadlineRow.of(0), DeadlineRow.end(), 10), chance(30))))
-                                .by(Sender.SYSTEM);
+                        : Commands.of(List.of(endKeys())).by(Sender.SYSTEM);
             case 15, 16, 17 -> Commands.transact(new SequencerModel.Hop(key, 1 + random.nextInt(3), KEYS));
             case 18, 19 -> Commands.transact(chance(50) ? List.of() : conditions(), operations(key, value));
             case 9 -> Commands.write(new WriteBatch().deleteRange(range()));
@@ -301,6 +300,12 @@ final class RandomInterleaving {
             case 5 -> Commands.putIfRevision(key, value, likelyRevision(key));
             default -> Commands.writeIf(conditions(), effects());
         };
+    }
+
+    private EndKeys endKeys() {
+        return hasCollections && chance(50)
+                ? new EndKeys(log.noteKeys(DeadlineRow.of(0), DeadlineRow.end(), 10), chance(30))
+                : new EndKeys(log.indexedUntil(Long.MAX_VALUE), chance(30), log.revision());
     }
 
     private List<Operation> operations(byte[] key, byte[] value) {

@@ -24,7 +24,6 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -182,8 +181,7 @@ final class RanksModelTest {
         Queue<Runnable> commits = new ArrayDeque<>();
         Queue<Runnable> reports = new ArrayDeque<>();
         ManualExecutor pool = new ManualExecutor();
-        StoredState state = new StoredState(
-                store, new Users(store.state(), () -> 0, Runnable::run), OverdueKeys.ofMember(store), TINY);
+        StoredState state = new StoredState(store, new Users(store.state(), () -> 0, Runnable::run), TINY);
         Proposer proposer = (batch, _, _, callback) -> () -> commits.add(() -> {
             long revision = store.write(batch, Durability.ACCEPTED);
             reports.add(() -> callback.completed(revision, null));
@@ -216,8 +214,8 @@ final class RanksModelTest {
     @Test
     @Tag("proof")
     void piecesPatchesAndFoldsKeepTheCountsExact() {
-        try (LocalSequencer sequencer = new LocalSequencer(
-                store, Thread::startVirtualThread, ClusterLevel.HIGHEST, TINY.withPieces(400, 150))) {
+        try (LocalSequencer sequencer =
+                new LocalSequencer(store, Thread::startVirtualThread, TINY.withPieces(400, 150))) {
             while (outcomes.size() < COMMANDS) {
                 sequencer.submit(command(() -> {}), Durability.ACCEPTED, nextOutcome()::complete);
                 read(sequencer.counts());

@@ -16,7 +16,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -52,8 +51,7 @@ final class RowSweeperTest {
             CollectionChanges.of(unreadable).putHead(damaged, new byte[] {9}, 0);
             CollectionChanges.of(unreadable).putRow(new Generation(damaged, 1).start(), damaged);
             store.write(unreadable, Durability.ACCEPTED);
-            try (LocalSequencer local =
-                    new LocalSequencer(store, Runnable::run, ClusterLevel.HIGHEST, RandomSteps.TINY)) {
+            try (LocalSequencer local = new LocalSequencer(store, Runnable::run, RandomSteps.TINY)) {
                 store.state().rowOwners().stop(); // Otherwise the rows would need no pass.
                 for (int i = 0; i < 150; i++) { // More than one step.
                     write(local, Commands.transact(new Fill(new byte[] {0, (byte) i})));

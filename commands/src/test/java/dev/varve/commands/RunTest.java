@@ -72,7 +72,8 @@ final class RunTest {
     void aRunThatSpendsItsBudgetGoesOnWithoutTheLock() {
         log.whilePreparing = () ->
                 assertThat(CompletableFuture.supplyAsync(sequencer::stats)).succeedsWithin(Duration.ofSeconds(30));
-        Answer large = submit(Commands.of(List.of(new Operation.Set(A, new byte[1 << 20], Expiry.in(60)))));
+        Answer large = submit(Commands.transact(
+                new Operation.Set(A, new byte[1 << 20], Expiry.in(60), Operation.Set.Only.ABSENT, null, false)));
         Answer many = script(
                 B,
                 view -> Result.of(IntStream.range(0, 2000)

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.commands.SimulatedShards.Bug;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
@@ -21,8 +22,6 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
-import dev.varve.storage.format.ClusterLevel;
-import dev.varve.storage.format.DeadlineRow;
 import dev.varve.testkit.history.Outcome.Kind;
 import dev.varve.testkit.history.Transaction;
 import java.nio.ByteBuffer;
@@ -163,8 +162,9 @@ final class SimulatedClients {
 
     // ---- Writes ----
 
-    /** Reads keys, and appends to some of them. It names only the first ones, as a script may. */
-    private record Appends(String id, List<String> used, int named, Collection<String> appends) implements Operation {
+    /** Reads keys, and appends to some of them. Like a script it names only the first, and has a reply. */
+    private record Appends(String id, List<String> used, int named, Collection<String> appends)
+            implements EncodedOperation {
 
         @Override
         public List<byte[]> keys() {
@@ -172,8 +172,8 @@ final class SimulatedClients {
         }
 
         @Override
-        public int level() {
-            return ClusterLevel.REDIS; // So the request row remembers the result.
+        public byte[] encode() {
+            throw new UnsupportedOperationException("the simulation passes commands as objects");
         }
 
         @Override
@@ -378,10 +378,12 @@ final class SimulatedClients {
         SimulatedReplica replica = cluster.groupWith(bytes(key)).believedLeader();
         if (replica != null) {
             long now = replica.store.clusterMicros();
-            List<byte[]> due = replica.store.noteKeys(DeadlineRow.of(0), DeadlineRow.of(now + 1), 100);
+            List<byte[]> due = replica.store.indexedUntil(now);
             Command command = due.isEmpty() || random.nextInt(4) > 0
                     ? Command.logTime(now)
-                    : new Write().add(new EndKeys(due, random.nextBoolean())).command(Sender.SYSTEM);
+                    : new Write()
+                            .add(new EndKeys(due, random.nextBoolean(), replica.store.revision()))
+                            .command(Sender.SYSTEM);
             replica.decide(
                     command,
                     WriteSequencer.NO_DEADLINE,

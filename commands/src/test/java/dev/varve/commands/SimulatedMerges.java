@@ -3,6 +3,8 @@ package dev.varve.commands;
 import static dev.varve.commands.SimulatedShards.bytes;
 
 import dev.varve.commands.collections.Generation;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -12,7 +14,6 @@ import dev.varve.commands.shards.MergePlan;
 import dev.varve.commands.shards.MergeStatus;
 import dev.varve.commands.shards.MergeStatus.State;
 import dev.varve.commands.shards.ShardRequest;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.DeadlineRow;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -103,7 +104,10 @@ final class SimulatedMerges {
     /** Starts the jobs and the clients. They go on while the cluster is faulty. */
     void start() {
         for (int i = 0; i < 40; i++) {
-            Write put = new Write().put(anyKey("~" + i), bytes("kept"), Duration.ofHours(1));
+            byte[] key = anyKey("~" + i);
+            Write put = i % 4 == 0
+                    ? new Write().put(key, bytes("kept"), Duration.ofHours(1))
+                    : new Write().add(new ExpiringList(key));
             submit(put.command(Sender.ANONYMOUS), _ -> {});
         }
         open++;
@@ -327,7 +331,7 @@ final class SimulatedMerges {
     // ---- Named requests ----
 
     /** A script without keys. Its home is the first shard, which remembers the result. */
-    private record Keyless() implements Operation {
+    private record Keyless() implements EncodedOperation {
 
         @Override
         public List<byte[]> keys() {
@@ -335,12 +339,23 @@ final class SimulatedMerges {
         }
 
         @Override
-        public int level() {
-            return ClusterLevel.REDIS;
+        public byte[] encode() {
+            throw new UnsupportedOperationException("the simulation passes commands as objects");
         }
 
         @Override
         public Result apply(KeyView view) {
+            return Result.of(true);
+        }
+    }
+
+    /** Creates a collection, whose deadline has a row. */
+    private record ExpiringList(byte[] key) implements Operation.OnKey {
+
+        @Override
+        public Result apply(KeyView view) {
+            view.create(key, KeyType.LIST).put(bytes("0"), bytes("kept"));
+            view.setDeadline(key, view.times().clusterMicros() + TimeUnit.HOURS.toMicros(1));
             return Result.of(true);
         }
     }

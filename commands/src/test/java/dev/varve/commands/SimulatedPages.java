@@ -115,7 +115,9 @@ final class SimulatedPages implements MergeHost {
                     map.tailMap(IndexKey.key(start, start.length)).entrySet()) {
                 byte[] indexKey = IndexKey.of(keyspace, each.getKey());
                 Stored stored = each.getValue();
-                int marks = stored.isHead() ? Frames.ATTRIBUTES : 0;
+                boolean isIndexed =
+                        keyspace == Frames.USER && store.isIndexed(each.getKey(), stored.deadlineMicros(), false);
+                int marks = stored.isHead() ? Frames.ATTRIBUTES : isIndexed ? Frames.INDEXED : 0;
                 if (!section.contains(indexKey)) {
                     break;
                 } else if (!page.addEntry(

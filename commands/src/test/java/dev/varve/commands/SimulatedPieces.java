@@ -11,7 +11,6 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.shards.ShardRequest;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -121,7 +120,6 @@ final class SimulatedPieces {
 
     SimulatedPieces(long seed, @Nullable PlantedBug bug) {
         cluster = new SimulatedShards(seed, null).splitAt("d", "h");
-        cluster.level = seed % 2 == 0 ? ClusterLevel.VERSION_0_5 : ClusterLevel.MORE_REDIS;
         replicas(cluster).forEach(replica -> replica.leader.bug = bug);
         cluster.dropped = this::disturb;
     }

@@ -60,16 +60,6 @@ final class SimulatedReplica implements ShardLeader.Group {
         this.node = cluster.new Node();
         this.leader = sequencer.shard(group.id, node, this, new ThreadShare(2));
         equip();
-        sequencer.raiseLevelBy(this::raiseLevel);
-    }
-
-    private void raiseLevel(int level, Consumer<@Nullable StoreException> callback) {
-        if (level > cluster.levelMax) {
-            callback.accept(new StoreException(StoreException.Kind.UNSUPPORTED_VERSION, "Upgrade all nodes first"));
-        } else {
-            cluster.level = Math.max(cluster.level, level);
-            callback.accept(null);
-        }
     }
 
     /** Gives the leader the planted bug and the pages of merges. */

@@ -114,11 +114,6 @@ final class SimulatedShards {
 
     Allocator allocator = Allocator.unlimited();
 
-    /** The level that all shards report. Runs raise it, up to the limit. */
-    int level;
-
-    int levelMax = Integer.MAX_VALUE;
-
     /** Whether messages are lost, repeated and very late. */
     boolean faulty;
 

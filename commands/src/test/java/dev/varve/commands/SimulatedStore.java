@@ -19,6 +19,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -30,7 +31,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +52,9 @@ final class SimulatedStore implements StateReader, StoredKeys {
     final NavigableMap<byte[], Stored> values = new TreeMap<>(Arrays::compareUnsigned);
     final NavigableMap<byte[], Stored> rows = new TreeMap<>(Arrays::compareUnsigned);
     final NavigableMap<byte[], Stored> notes = new TreeMap<>(Arrays::compareUnsigned);
+    /** The keys whose last put had an indexed deadline. */
+    private final Set<byte[]> indexed = new TreeSet<>(Arrays::compareUnsigned);
+
     final PreparedKeys prepared = new PreparedKeys(() -> 0);
     final RecentWrites recentWrites;
 
@@ -102,6 +108,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
         byte[] key = frame.key();
         NavigableMap<byte[], Stored> map =
                 frame.keyspace() == Frames.USER ? values : frame.keyspace() == Frames.ROWS ? rows : notes;
+        if (frame.isIndexed()) {
+            indexed.add(key);
+        } else if (frame.keyspace() == Frames.USER && frame.kind() == FrameKind.PUT) {
+            indexed.remove(key);
+        }
         switch (frame.kind()) {
             case FrameKind.PUT ->
                 map.put(
@@ -171,6 +182,21 @@ final class SimulatedStore implements StateReader, StoredKeys {
     @Override
     public @Nullable Stored find(byte[] key, boolean resident) {
         return read(values.get(key), false, -1, resident);
+    }
+
+    @Override
+    public Boolean isIndexed(byte[] key, long deadlineMicros, boolean resident) {
+        Stored found = values.get(key);
+        return found != null && found.deadlineMicros() == deadlineMicros && indexed.contains(key);
+    }
+
+    /** Returns the keys with an indexed deadline up to a time, as deadline rows. */
+    List<byte[]> indexedUntil(long micros) {
+        return values.entrySet().stream()
+                .filter(each ->
+                        indexed.contains(each.getKey()) && each.getValue().deadlineMicros() <= micros)
+                .map(each -> DeadlineRow.of(each.getValue().deadlineMicros(), each.getKey()))
+                .toList();
     }
 
     @Override
@@ -267,16 +293,6 @@ final class SimulatedStore implements StateReader, StoredKeys {
     @Override
     public RandomGenerator random() {
         return cluster.random;
-    }
-
-    @Override
-    public boolean hidesOverdue() {
-        return true;
-    }
-
-    @Override
-    public int level() {
-        return cluster.level;
     }
 
     @Override

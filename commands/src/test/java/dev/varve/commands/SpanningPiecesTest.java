@@ -15,7 +15,6 @@ import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -30,7 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Large writes in two shards, at level 8 until one raises it. The key "k:a" lies in shard 1, and "k:q" in shard 2. */
+/** Large writes in two shards. The key "k:a" lies in shard 1, and "k:q" in shard 2. */
 class SpanningPiecesTest {
 
     /** So many rows exceed a batch. */
@@ -58,7 +57,6 @@ class SpanningPiecesTest {
 
     @BeforeEach
     void watchPieces() {
-        cluster.level = ClusterLevel.MORE_REDIS;
         cluster.dropped =
                 (_, request) -> request instanceof ShardRequest.Piece piece && sent.add(piece) && loses.test(piece);
     }
@@ -117,24 +115,14 @@ class SpanningPiecesTest {
     }
 
     @Test
-    void theFirstPieceForAnotherShardRaisesTheLevel() {
+    void onlyPiecesForAnotherShardAreSent() {
         assertThat(create("k:b").failure).isNull();
         assertThat(leader(1).store.rows).hasSize(ROWS);
-        assertThat(cluster.level).isEqualTo(ClusterLevel.MORE_REDIS);
+        assertThat(sent).isEmpty();
 
-        loses = _ -> cluster.level < ClusterLevel.VERSION_0_5;
         assertThat(create("k:q").failure).isNull();
         assertThat(leader(2).store.rows).hasSize(ROWS);
         assertThat(sent).map(ShardRequest.Piece::number).doesNotHaveDuplicates();
-    }
-
-    @Test
-    void noPieceIsSentWhileTheLevelCannotBeRaised() {
-        cluster.levelMax = ClusterLevel.MORE_REDIS;
-
-        assertThat(failure(create("k:q")))
-                .hasMessageContainingAll("has keys in several shards", "needs level 9", "Upgrade all nodes");
-        assertThat(sent).isEmpty();
     }
 
     @Test

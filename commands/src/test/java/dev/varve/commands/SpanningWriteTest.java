@@ -125,6 +125,12 @@ class SpanningWriteTest {
         return write;
     }
 
+    /** Creates a small collection, whose deadline has a row. */
+    private static void fillExpiring(KeyView view, String key, Duration lifetime) {
+        fill(view, key, 1, 1);
+        view.setDeadline(bytes(key), view.times().clusterMicros() + lifetime.toNanos() / 1000);
+    }
+
     private static StoreException failure(Answer answer) {
         return Objects.requireNonNull(answer.failure, answer::toString);
     }
@@ -235,7 +241,10 @@ class SpanningWriteTest {
 
     @Test
     void aDeadlineRowGoesWithItsKeyAndTheKeyExpiresBeforeItIsReplaced() {
-        write(puts("a").put(bytes("q"), bytes("1"), Duration.ofSeconds(1)));
+        run("a", view -> {
+            view.put(bytes("a"), bytes("a"), 0);
+            fillExpiring(view, "q", Duration.ofSeconds(1));
+        });
         assertThat(List.of(leader(1).store.count(DEADLINES), leader(3).store.count(DEADLINES)))
                 .containsExactly(0, 1);
         cluster.runFor(1100);
@@ -1075,7 +1084,7 @@ class SpanningWriteTest {
 
     @Test
     void upkeepTakesForeignKeysAsAbsent() {
-        write(new Write().put(bytes("z"), bytes("1"), Duration.ofMillis(1)));
+        run("z", view -> fillExpiring(view, "z", Duration.ofMillis(1)));
         Answer split = new Answer();
         leader(3).leader.split(1, bytes("t"), 4, List.of(), split);
         await(split);
@@ -1094,7 +1103,8 @@ class SpanningWriteTest {
     @Test
     void theTrimLeavesEachShardItsOwn() {
         cluster = new SimulatedShards(1, null);
-        Command put = puts("z").put(bytes("a"), bytes("1"), Duration.ofHours(1)).command(Sender.ANONYMOUS);
+        Command put = puts("z").command(Sender.ANONYMOUS);
+        run("a", view -> fillExpiring(view, "a", Duration.ofHours(1)));
         await(send(put.named(RequestId.ofNode(1, 0, 1))));
         run("y", view -> fill(view, "y", 20, 1));
         SystemRows rows = frames -> {

@@ -213,11 +213,6 @@ final class WriteSequencerStressTest {
         }
 
         @Override
-        public boolean hidesOverdue() {
-            return true;
-        }
-
-        @Override
         public ValueLimits limits() {
             return LIMITS;
         }

@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.Outcome;
-import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.Write;
@@ -30,10 +29,15 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.DeadlineRow;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.versions.RangeReader;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedEnvironment;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -146,7 +150,6 @@ class EmbeddedStoreTest {
 
     /** Stores a chunked string of zeros that ends with its key, and returns it. */
     private byte[] storeChunked(String key, int length) {
-        storeSets(); // Raises the level.
         storeAsServer(new Write().add(new Operation.WriteAt(bytes(key), length - key.length(), bytes(key))));
         return bytes("\0".repeat(length - key.length()) + key);
     }
@@ -679,19 +682,32 @@ class EmbeddedStoreTest {
     }
 
     @Test
-    void theRowsOfDeletedKeysAreSweptAway() {
+    void theRowsOfDeletedKeysAreSweptAway() throws IOException {
         try (EmbeddedStore store = open()) {
             Update update = new Update();
             IntStream.range(0, 3000).forEach(i -> update.put(bytes("s/" + i), KEY, ChronoUnit.FOREVER.getDuration()));
             store.update(update);
             store.deleteRange(KeyRange.prefix(bytes("s/")));
-            OverdueKeys rows = OverdueKeys.ofMember(store);
-            for (int i = 0; i < 4000 && rows.hasDeadlines(); i++) {
+            for (int i = 0; i < 4000 && hasDeadlineRows(store); i++) {
                 machine.clock().advance(Duration.ofSeconds(10));
                 store.checkDeadlines();
                 LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
             }
-            assertThat(rows.hasDeadlines()).isFalse();
+            assertThat(hasDeadlineRows(store)).isFalse();
+        }
+    }
+
+    private static boolean hasDeadlineRows(Store store) throws IOException {
+        long revision = store.state().openSnapshot();
+        try (RangeReader rows = store.state()
+                .index(
+                        IndexKey.of(Frames.SYSTEM, DeadlineRow.of(0)),
+                        IndexKey.of(Frames.SYSTEM, DeadlineRow.end()),
+                        true,
+                        revision)) {
+            return rows.next() != null;
+        } finally {
+            store.state().releaseSnapshot(revision);
         }
     }
 

@@ -462,9 +462,6 @@ public record ShardStatus(
         /** A shard of a kept prefix lacks a replica, or rests after a cancelled job. */
         public static final String NOT_READY = "not-ready";
 
-        /** The cluster is below level 9, so the balancer merges nothing and ignores the load. */
-        public static final String LEVEL = "level";
-
         private void write(JsonWriter json) {
             json.text("rule", rule);
             json.text("cause", cause);

@@ -5,7 +5,6 @@ import static dev.varve.redis.RedisCommand.Flag.FAST;
 
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Numbers;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.ByteBuffer;
 
 /** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */
@@ -47,13 +46,12 @@ final class BitCommands {
     private BitCommands() {}
 
     static Family family() {
-        LaterOptions bitop = new LaterOptions(BitOperation::run, ClusterLevel.VERSION_0_5, BitOperation::isLater);
-        return new Family("bitmap", ClusterLevel.REDIS)
+        return new Family("bitmap")
                 .write("setbit", 4, Keys.FIRST, BitCommands::setbit, DENY_OOM)
                 .read("getbit", 3, Keys.FIRST, BitCommands::getbit, FAST)
                 .read("bitcount", -2, Keys.FIRST, BitCommands::bitcount)
                 .read("bitpos", -3, Keys.FIRST, BitCommands::bitpos)
-                .write("bitop", -4, Keys.range(2, -1, 1).changingFirst(), bitop, DENY_OOM)
+                .write("bitop", -4, Keys.range(2, -1, 1).changingFirst(), BitOperation::run, DENY_OOM)
                 .write("bitfield", -2, Keys.FIRST, (call, out) -> BitFields.run(call, out, false), DENY_OOM)
                 .read("bitfield_ro", -2, Keys.FIRST, (call, out) -> BitFields.run(call, out, true), FAST);
     }

@@ -52,12 +52,6 @@ enum BitOperation {
         return null;
     }
 
-    /** Returns whether a call has one of the operations that came with Redis 8.2. */
-    static boolean isLater(Arguments arguments) {
-        BitOperation operation = named(arguments);
-        return operation != null && (operation == ONE || operation.setsFirstApart());
-    }
-
     private boolean setsFirstApart() {
         return this == DIFF || this == DIFF1 || this == ANDOR;
     }

@@ -2,7 +2,6 @@ package dev.varve.redis;
 
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.BitSet;
 
 /**
@@ -56,7 +55,7 @@ final class CommonSubsequence {
     }
 
     static Family family() {
-        return new Family("string", ClusterLevel.REDIS).read("lcs", -3, Keys.FIRST_TWO, CommonSubsequence::lcs);
+        return new Family("string").read("lcs", -3, Keys.FIRST_TWO, CommonSubsequence::lcs);
     }
 
     private static void lcs(Call call, ReplyWriter out) {

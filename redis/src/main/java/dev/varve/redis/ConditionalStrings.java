@@ -12,7 +12,6 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Operation.Set.Only;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.StoredValue;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -27,11 +26,6 @@ final class ConditionalStrings {
         @Override
         public byte[] key() {
             return set.key();
-        }
-
-        @Override
-        public int level() {
-            return ClusterLevel.VERSION_0_5;
         }
 
         @Override
@@ -61,7 +55,7 @@ final class ConditionalStrings {
 
     static Family family() {
         Keys counted = Keys.NONE.foundBy(ConditionalStrings::keysOfPairs);
-        return new Family("string", ClusterLevel.VERSION_0_5)
+        return new Family("string")
                 .read("digest", 2, Keys.FIRST, ConditionalStrings::digest, FAST)
                 .write("delex", -2, Keys.FIRST, ConditionalStrings::delex, FAST)
                 .write("delifeq", 3, Keys.FIRST, ConditionalStrings::delifeq, FAST)

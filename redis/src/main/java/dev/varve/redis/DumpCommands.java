@@ -14,7 +14,6 @@ import dev.varve.redis.rdb.RdbException;
 import dev.varve.redis.rdb.RdbInput;
 import dev.varve.redis.rdb.ValueReader;
 import dev.varve.redis.rdb.ValueWriter;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 
 /** {@code DUMP} and {@code RESTORE}. The package {@code rdb} has the format. */
@@ -29,14 +28,10 @@ final class DumpCommands {
     private DumpCommands() {}
 
     static Family family() {
-        return new Family("keyspace", ClusterLevel.MORE_REDIS)
+        return new Family("keyspace")
                 .read("dump", 2, Keys.FIRST, DumpCommands::dump)
-                .write("restore", -4, Keys.FIRST, DumpCommands::restore, DENY_OOM, DANGEROUS);
-    }
-
-    /** {@code MIGRATE} sends this form of {@code RESTORE} from a node of a Redis Cluster. */
-    static Family familyForClusters() {
-        return new Family("keyspace", ClusterLevel.VERSION_0_5)
+                .write("restore", -4, Keys.FIRST, DumpCommands::restore, DENY_OOM, DANGEROUS)
+                // MIGRATE sends this form from a node of a Redis Cluster.
                 .write("restore-asking", -4, Keys.FIRST, DumpCommands::restore, DENY_OOM, DANGEROUS);
     }
 
@@ -152,10 +147,7 @@ final class DumpCommands {
         } else {
             Rows rows = Items.writable(view.create(key, value.type()), view);
             Items items = Items.of(value.type());
-            value.read(item -> {
-                items.requireLevel(view, List.of(item));
-                items.add(rows, List.of(item));
-            });
+            value.read(item -> items.add(rows, List.of(item)));
         }
     }
 

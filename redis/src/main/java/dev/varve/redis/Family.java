@@ -10,13 +10,10 @@ import java.util.Set;
 public final class Family {
 
     private final String category;
-    private final int level;
     private final List<RedisCommand> commands = new ArrayList<>();
 
-    /** @param level the level of the cluster that the commands need as part of a write */
-    public Family(String category, int level) {
+    public Family(String category) {
         this.category = category;
-        this.level = level;
     }
 
     /** Adds a command that changes nothing. */
@@ -30,7 +27,7 @@ public final class Family {
     }
 
     public Family add(String name, int arity, Keys keys, RedisCommand.Function function, Set<Flag> flags) {
-        commands.add(new RedisCommand(name, arity, keys, flags, category, level, function));
+        commands.add(new RedisCommand(name, arity, keys, flags, category, function));
         return this;
     }
 

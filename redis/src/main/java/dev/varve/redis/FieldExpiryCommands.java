@@ -11,7 +11,6 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Times;
 import dev.varve.redis.types.Hash;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -188,7 +187,7 @@ final class FieldExpiryCommands {
     private FieldExpiryCommands() {}
 
     static Family family() {
-        return new Family("hash", ClusterLevel.MORE_REDIS)
+        return new Family("hash")
                 .write("hexpire", -6, Keys.FIRST, expire(Unit.EX), DENY_OOM, FAST)
                 .write("hpexpire", -6, Keys.FIRST, expire(Unit.PX), DENY_OOM, FAST)
                 .write("hexpireat", -6, Keys.FIRST, expire(Unit.EXAT), DENY_OOM, FAST)
@@ -199,20 +198,12 @@ final class FieldExpiryCommands {
                 .read("hexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.EXAT), FAST)
                 .read("hpexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.PXAT), FAST)
                 .write("hgetdel", -5, Keys.FIRST, FieldExpiryCommands::hgetdel, FAST, TAKES)
-                .write("hgetex", -5, Keys.FIRST, anyOrder(FieldExpiryCommands::hgetex, 1), FAST)
-                .write("hsetex", -6, Keys.FIRST, anyOrder(FieldExpiryCommands::hsetex, 2), DENY_OOM, FAST);
+                .write("hgetex", -5, Keys.FIRST, FieldExpiryCommands::hgetex, FAST)
+                .write("hsetex", -6, Keys.FIRST, FieldExpiryCommands::hsetex, DENY_OOM, FAST);
     }
 
-    private static LaterOptions anyOrder(RedisCommand.Function function, int width) {
-        return new LaterOptions(
-                function, ClusterLevel.VERSION_0_5, arguments -> FieldList.hasOptionsBehind(arguments, width));
-    }
-
-    private static LaterOptions expire(Unit unit) {
-        return new LaterOptions(
-                (call, out) -> expire(call, out, unit),
-                ClusterLevel.VERSION_0_5,
-                arguments -> Condition.at(arguments, 4) != null || FieldList.hasOptionsBehind(arguments, 1));
+    private static RedisCommand.Function expire(Unit unit) {
+        return (call, out) -> expire(call, out, unit);
     }
 
     private static CommandException unknownArgument(Call call, int index) {

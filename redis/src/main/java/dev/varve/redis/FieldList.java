@@ -36,15 +36,6 @@ record FieldList(int first, int end) {
         return option > 0 ? new FieldList(index + 2, option) : last(arguments, index, width, notPositive);
     }
 
-    /** Returns whether an option follows the list of a command. Throws nothing. */
-    static boolean hasOptionsBehind(Arguments arguments, int width) {
-        int index = 2;
-        while (index < arguments.size() && !arguments.is(index, "FIELDS")) {
-            index++;
-        }
-        return optionBehind(arguments, index, width) > 0;
-    }
-
     /** Returns the index of the option that follows the list at an index; 0 if there is none. */
     private static int optionBehind(Arguments arguments, int index, int width) {
         int rest = arguments.size() - index - 2;

@@ -13,10 +13,10 @@ public final class GeneralCommands {
     private GeneralCommands() {}
 
     static Family family() {
-        return new Family("connection", 0)
-                .read("ping", -1, Keys.NONE, PlanFunction.of(GeneralCommands::ping), Flag.FAST)
-                .read("echo", 2, Keys.NONE, PlanFunction.of(GeneralCommands::echo), Flag.FAST)
-                .read("time", 1, Keys.NONE, PlanFunction.of(GeneralCommands::time), Flag.FAST)
+        return new Family("connection")
+                .read("ping", -1, Keys.NONE, new PlanFunction(GeneralCommands::ping), Flag.FAST)
+                .read("echo", 2, Keys.NONE, new PlanFunction(GeneralCommands::echo), Flag.FAST)
+                .read("time", 1, Keys.NONE, new PlanFunction(GeneralCommands::time), Flag.FAST)
                 .read("info", -1, Keys.NONE, GeneralCommands::info);
     }
 

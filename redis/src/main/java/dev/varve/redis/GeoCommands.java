@@ -6,7 +6,6 @@ import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.GeoSearch.Form;
 import dev.varve.redis.geo.Point;
 import dev.varve.redis.types.SortedSet;
-import dev.varve.storage.format.ClusterLevel;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.ArrayList;
@@ -21,7 +20,7 @@ final class GeoCommands {
 
     static Family family() {
         Keys mayStore = Keys.FIRST.foundBy(GeoSearch::keys);
-        return new Family("geo", ClusterLevel.MORE_REDIS)
+        return new Family("geo")
                 .write("geoadd", -5, Keys.FIRST, GeoCommands::geoadd, DENY_OOM)
                 .read("geopos", -2, Keys.FIRST, GeoCommands::geopos)
                 .read("geohash", -2, Keys.FIRST, GeoCommands::geohash)

@@ -10,7 +10,6 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.Hash;
-import dev.varve.storage.format.ClusterLevel;
 import java.math.BigDecimal;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +19,7 @@ final class HashCommands {
     private HashCommands() {}
 
     static Family family() {
-        return new Family("hash", ClusterLevel.REDIS)
+        return new Family("hash")
                 .write("hset", -4, Keys.FIRST, ofFields(HashCommands::hset), DENY_OOM, FAST)
                 .write("hmset", -4, Keys.FIRST, ofFields(HashCommands::hmset), DENY_OOM, FAST)
                 .write("hsetnx", 4, Keys.FIRST, ofFields(HashCommands::hsetnx), DENY_OOM, FAST)

@@ -4,7 +4,6 @@ import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
 import dev.varve.commands.events.KeyEvent;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.TreeSet;
@@ -18,7 +17,7 @@ final class HyperLogLogCommands {
     private HyperLogLogCommands() {}
 
     static Family family() {
-        return new Family("hyperloglog", ClusterLevel.REDIS)
+        return new Family("hyperloglog")
                 .write("pfadd", -2, Keys.FIRST, HyperLogLogCommands::pfadd, DENY_OOM, FAST)
                 .read("pfcount", -2, Keys.ALL, HyperLogLogCommands::pfcount)
                 .write("pfmerge", -2, Keys.ALL.changingFirst(), HyperLogLogCommands::pfmerge, DENY_OOM);

@@ -26,11 +26,9 @@ record Inspect(byte[] key, int lengthMax) implements Operation.OnKey {
         Plan plan(Arguments arguments, Function<byte[], Operation> read);
     }
 
-    /** Creates the function of a command. Nodes that do not know this operation read the whole string. */
+    /** Creates the function of a command. */
     static PlanFunction function(Planner planner, int lengthMax) {
-        return new PlanFunction(
-                arguments -> planner.plan(arguments, key -> new Inspect(key, lengthMax)),
-                arguments -> planner.plan(arguments, Operation.Get::new));
+        return new PlanFunction(arguments -> planner.plan(arguments, key -> new Inspect(key, lengthMax)));
     }
 
     /** Returns the bytes of the string or the collection that was read; 0 if the key does not exist. */

@@ -63,9 +63,6 @@ public interface Items {
         return List.of();
     }
 
-    /** Lets the cluster reach the level that some items need. Call it before {@link #add}. */
-    default void requireLevel(KeyView view, List<List<byte[]>> items) {}
-
     /**
      * Adds items in their order. A member that exists is replaced.
      *

@@ -8,7 +8,6 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Times;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
@@ -21,32 +20,27 @@ final class KeyCommands {
     private KeyCommands() {}
 
     static Family family() {
-        return new Family("keyspace", ClusterLevel.TRANSACTIONS)
-                .read("exists", -2, Keys.ALL, PlanFunction.of(KeyCommands::exists), Flag.FAST)
-                .read("touch", -2, Keys.ALL, PlanFunction.of(KeyCommands::exists), Flag.FAST)
-                .read("type", 2, Keys.FIRST, PlanFunction.of(KeyCommands::type), Flag.FAST)
-                .write("del", -2, Keys.ALL, PlanFunction.of(KeyCommands::del))
-                .write("unlink", -2, Keys.ALL, PlanFunction.of(KeyCommands::del), Flag.FAST)
-                .write("rename", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::rename))
-                .write("renamenx", 3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::renamenx), Flag.FAST)
-                .write("copy", -3, Keys.FIRST_TWO, PlanFunction.of(KeyCommands::copy), Flag.DENY_OOM)
-                .write("move", 3, Keys.FIRST, PlanFunction.of(KeyCommands::move), Flag.FAST)
-                .write(
-                        "flushdb",
-                        -1,
-                        Keys.NONE,
-                        new PlanFunction(KeyCommands::flushdb, KeyCommands::flushall),
-                        Flag.DANGEROUS)
-                .write("flushall", -1, Keys.NONE, PlanFunction.of(KeyCommands::flushall), Flag.DANGEROUS)
-                .write("expire", -3, Keys.FIRST, PlanFunction.of(KeyCommands::expire), Flag.FAST)
-                .write("pexpire", -3, Keys.FIRST, PlanFunction.of(KeyCommands::pexpire), Flag.FAST)
-                .write("expireat", -3, Keys.FIRST, PlanFunction.of(KeyCommands::expireat), Flag.FAST)
-                .write("pexpireat", -3, Keys.FIRST, PlanFunction.of(KeyCommands::pexpireat), Flag.FAST)
-                .write("persist", 2, Keys.FIRST, PlanFunction.of(KeyCommands::persist), Flag.FAST)
-                .read("ttl", 2, Keys.FIRST, PlanFunction.of(KeyCommands::ttl), Flag.FAST)
-                .read("pttl", 2, Keys.FIRST, PlanFunction.of(KeyCommands::pttl), Flag.FAST)
-                .read("expiretime", 2, Keys.FIRST, PlanFunction.of(KeyCommands::expiretime), Flag.FAST)
-                .read("pexpiretime", 2, Keys.FIRST, PlanFunction.of(KeyCommands::pexpiretime), Flag.FAST);
+        return new Family("keyspace")
+                .read("exists", -2, Keys.ALL, new PlanFunction(KeyCommands::exists), Flag.FAST)
+                .read("touch", -2, Keys.ALL, new PlanFunction(KeyCommands::exists), Flag.FAST)
+                .read("type", 2, Keys.FIRST, new PlanFunction(KeyCommands::type), Flag.FAST)
+                .write("del", -2, Keys.ALL, new PlanFunction(KeyCommands::del))
+                .write("unlink", -2, Keys.ALL, new PlanFunction(KeyCommands::del), Flag.FAST)
+                .write("rename", 3, Keys.FIRST_TWO, new PlanFunction(KeyCommands::rename))
+                .write("renamenx", 3, Keys.FIRST_TWO, new PlanFunction(KeyCommands::renamenx), Flag.FAST)
+                .write("copy", -3, Keys.FIRST_TWO, new PlanFunction(KeyCommands::copy), Flag.DENY_OOM)
+                .write("move", 3, Keys.FIRST, new PlanFunction(KeyCommands::move), Flag.FAST)
+                .write("flushdb", -1, Keys.NONE, new PlanFunction(KeyCommands::flushdb), Flag.DANGEROUS)
+                .write("flushall", -1, Keys.NONE, new PlanFunction(KeyCommands::flushall), Flag.DANGEROUS)
+                .write("expire", -3, Keys.FIRST, new PlanFunction(KeyCommands::expire), Flag.FAST)
+                .write("pexpire", -3, Keys.FIRST, new PlanFunction(KeyCommands::pexpire), Flag.FAST)
+                .write("expireat", -3, Keys.FIRST, new PlanFunction(KeyCommands::expireat), Flag.FAST)
+                .write("pexpireat", -3, Keys.FIRST, new PlanFunction(KeyCommands::pexpireat), Flag.FAST)
+                .write("persist", 2, Keys.FIRST, new PlanFunction(KeyCommands::persist), Flag.FAST)
+                .read("ttl", 2, Keys.FIRST, new PlanFunction(KeyCommands::ttl), Flag.FAST)
+                .read("pttl", 2, Keys.FIRST, new PlanFunction(KeyCommands::pttl), Flag.FAST)
+                .read("expiretime", 2, Keys.FIRST, new PlanFunction(KeyCommands::expiretime), Flag.FAST)
+                .read("pexpiretime", 2, Keys.FIRST, new PlanFunction(KeyCommands::pexpiretime), Flag.FAST);
     }
 
     // ---- Keys ----
@@ -124,8 +118,7 @@ final class KeyCommands {
         Operation.Copy copy = new Operation.Copy(from, to, moves, replaces);
         return new Plan(
                 List.of(moves ? new Move(copy) : copy),
-                (results, times, out) -> out.integer(results.getFirst().number()), // Also 0 for a missing key.
-                target.number() != arguments.database().number());
+                (results, times, out) -> out.integer(results.getFirst().number())); // Also 0 for a missing key.
     }
 
     /** A rename into another database, which has its own events. It travels to the leader as a call. */

@@ -29,7 +29,7 @@ public record KeySearch(
     private static final KeySearch ALL = new KeySearch(0, null, null, 0);
 
     static Family family() {
-        return new Family("keyspace", 0)
+        return new Family("keyspace")
                 .read("keys", 2, Keys.NONE, KeySearch::keys, Flag.DANGEROUS)
                 .read("scan", -2, Keys.NONE, KeySearch::scan)
                 .read("randomkey", 1, Keys.NONE, RandomKey::reply)

@@ -12,7 +12,6 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.ElementList;
 import dev.varve.redis.types.End;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -25,7 +24,7 @@ final class ListCommands {
 
     static Family family() {
         Keys waited = MultiPop.KEYS_BEFORE_TIMEOUT;
-        return new Family("list", ClusterLevel.REDIS)
+        return new Family("list")
                 .write("lpush", -3, Keys.FIRST, (call, out) -> push(call, out, FIRST, true), DENY_OOM, FAST)
                 .write("rpush", -3, Keys.FIRST, (call, out) -> push(call, out, LAST, true), DENY_OOM, FAST)
                 .write("lpushx", -3, Keys.FIRST, (call, out) -> push(call, out, FIRST, false), DENY_OOM, FAST)

@@ -24,8 +24,7 @@ import java.util.List;
  * Adds lost items to a collection that clients use, and creates it if it is missing. Members that exist stay as they
  * are. Elements are put before those of a list. {@link StreamMerge} has the rules for streams.
  *
- * <p>A merge writes only rows that every version with collections reads, so it needs no level of its own. It travels to
- * the leader as {@link PutItems} that begin with an empty item.
+ * <p>A merge travels to the leader as {@link PutItems} that begin with an empty item.
  *
  * @param isFirst whether a field of a hash that has another value fails the whole command
  * @param timeToLiveMicros for a key that the merge creates; 0 if it does not expire

@@ -37,7 +37,7 @@ final class ObjectCommands {
     private ObjectCommands() {}
 
     static Family family() {
-        return new Family("keyspace", 0)
+        return new Family("keyspace")
                 .read("object", -2, SECOND, Inspect.function(ObjectCommands::object, SHORT_BYTES_MAX))
                 .read("memory", -2, SECOND, Inspect.function(ObjectCommands::memory, Inspect.NO_BYTES));
     }

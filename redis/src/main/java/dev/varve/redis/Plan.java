@@ -16,13 +16,8 @@ import java.util.function.Supplier;
  *
  * @param operations are carried out in this order. If all are reads, the command is no write
  * @param reply encodes their results
- * @param crossesDatabases whether it writes to another database than that of the command
  */
-public record Plan(List<Operation> operations, Reply reply, boolean crossesDatabases) implements Task {
-
-    public Plan(List<Operation> operations, Reply reply) {
-        this(operations, reply, false);
-    }
+public record Plan(List<Operation> operations, Reply reply) implements Task {
 
     /** Encodes the reply to a command. */
     @FunctionalInterface

@@ -2,7 +2,6 @@ package dev.varve.redis;
 
 import dev.varve.commands.users.ChannelRights;
 import dev.varve.redis.RedisCommand.Flag;
-import dev.varve.storage.format.ClusterLevel;
 
 /** The commands that publish. A message is part of a write, so transactions and scripts can publish as well. */
 public final class Publishing {
@@ -16,7 +15,7 @@ public final class Publishing {
     private Publishing() {}
 
     static Family family() {
-        return new Family(CATEGORY, ClusterLevel.REDIS)
+        return new Family(CATEGORY)
                 .write("publish", 3, Keys.NONE, (call, out) -> publish(call, false, out), Flag.FAST, Flag.DENY_OOM)
                 .write("spublish", 3, Keys.NONE, (call, out) -> publish(call, true, out), Flag.FAST, Flag.DENY_OOM);
     }

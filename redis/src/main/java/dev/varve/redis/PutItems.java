@@ -11,7 +11,6 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -34,11 +33,6 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
     }
 
     @Override
-    public int level() {
-        return type == KeyType.STRING ? ClusterLevel.VERSION_0_5 : ClusterLevel.REDIS;
-    }
-
-    @Override
     public Result apply(KeyView view) {
         KeyType found = replaces ? null : view.type(key);
         if (found != null && found != type) {
@@ -57,7 +51,6 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
     }
 
     private void addMembers(KeyView view, boolean isNew) {
-        Items.of(type).requireLevel(view, items);
         Rows present = isNew ? null : view.rows(key);
         Rows rows = present == null ? view.create(key, type) : present;
         try {

@@ -79,18 +79,7 @@ public final class RedisCall implements EncodedOperation, Task {
 
     @Override
     public Plan plan(Form form) {
-        if (plan == null || !(command.function() instanceof PlanFunction planned)) {
-            return Plan.encoded(this);
-        } else if (form == Form.DIRECT || plan.operations().isEmpty()) {
-            return plan;
-        }
-        boolean needsLevel = arguments.database().number() != 0 || plan.crossesDatabases() || levelOfOptions() != 0;
-        if (form == Form.CALL || (needsLevel && !onlyReads())) {
-            return Plan.encoded(this);
-        }
-        return planned.older().equals(planned.planner())
-                ? plan
-                : planned.older().plan(arguments);
+        return plan != null && (form == Form.DIRECT || plan.operations().isEmpty()) ? plan : Plan.encoded(this);
     }
 
     // ---- As an operation ----
@@ -169,25 +158,6 @@ public final class RedisCall implements EncodedOperation, Task {
     @Override
     public boolean onlyReads() {
         return command.has(Flag.READ_ONLY);
-    }
-
-    /** The leader must know the command, also if it only reads within a write. */
-    @Override
-    public int level() {
-        return Math.max(Math.max(EncodedOperation.super.level(), command.level()), levelOfOptions());
-    }
-
-    /** Returns the level that the options of this call need, or 0 if they are as old as the command. */
-    private int levelOfOptions() {
-        if (plan != null) {
-            return plan.operations().isEmpty()
-                    ? 0
-                    : plan.operations().getFirst().level();
-        }
-        return command.function() instanceof LaterOptions later
-                        && later.areGiven().test(arguments)
-                ? later.level()
-                : 0;
     }
 
     @Override

@@ -8,10 +8,8 @@ import java.util.Set;
  * @param name in small letters
  * @param arity the number of arguments, the name included; negative for a minimum
  * @param category of the command's {@link Family}
- * @param level the level of the cluster that the command needs as part of a write
  */
-public record RedisCommand(
-        String name, int arity, Keys keys, Set<Flag> flags, String category, int level, Function function) {
+public record RedisCommand(String name, int arity, Keys keys, Set<Flag> flags, String category, Function function) {
 
     /** A property of a command. */
     public enum Flag {

@@ -27,14 +27,12 @@ public final class RedisCommands {
         add(GeneralCommands.family());
         add(KeyCommands.family());
         add(DumpCommands.family());
-        add(DumpCommands.familyForClusters());
         add(KeySearch.family());
         add(ObjectCommands.family());
         add(Publishing.family());
         add(StringCommands.family());
         add(ConditionalStrings.family());
         add(StreamCommands.family());
-        add(StreamCommands.laterFamily());
         add(BitCommands.family());
         add(HyperLogLogCommands.family());
         add(CommonSubsequence.family());

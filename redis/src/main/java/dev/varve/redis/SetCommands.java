@@ -14,7 +14,6 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.types.MemberSet;
 import dev.varve.redis.types.NamedCollection;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -32,7 +31,7 @@ final class SetCommands {
 
     static Family family() {
         Keys storing = Keys.ALL.changingFirst();
-        return new Family("set", ClusterLevel.REDIS)
+        return new Family("set")
                 .write("sadd", -3, Keys.FIRST, ofNames(SetCommands::sadd), DENY_OOM, FAST)
                 .write(
                         "srem",

@@ -11,7 +11,6 @@ import dev.varve.redis.types.End;
 import dev.varve.redis.types.MemberSet;
 import dev.varve.redis.types.NamedCollection;
 import dev.varve.redis.types.SortedSet;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -51,7 +50,7 @@ final class Sort {
     private int destination;
 
     static Family family() {
-        return new Family("sortedset", ClusterLevel.REDIS)
+        return new Family("sortedset")
                 .write(
                         "sort",
                         -2,

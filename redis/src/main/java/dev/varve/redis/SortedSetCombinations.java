@@ -6,11 +6,9 @@ import static dev.varve.redis.SetAlgebra.Kind.INTERSECTION;
 import static dev.varve.redis.SetAlgebra.Kind.UNION;
 
 import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.SetAlgebra.Aggregate;
 import dev.varve.redis.SetAlgebra.Kind;
 import dev.varve.redis.SetAlgebra.Source;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -30,35 +28,18 @@ final class SortedSetCombinations {
     static Family family() {
         Keys reading = Keys.NONE.andCounted(1);
         Keys storing = Keys.FIRST.andCounted(2).changingFirst();
-        return new Family("sortedset", ClusterLevel.REDIS)
+        return new Family("sortedset")
                 .read("zunion", -3, reading, (call, out) -> combine(call, out, UNION, Use.REPLY))
                 .read("zinter", -3, reading, (call, out) -> combine(call, out, INTERSECTION, Use.REPLY))
                 .read("zdiff", -3, reading, (call, out) -> combine(call, out, DIFFERENCE, Use.REPLY))
                 .read("zintercard", -3, reading, (call, out) -> combine(call, out, INTERSECTION, Use.COUNT))
                 .write("zunionstore", -4, storing, store(UNION), DENY_OOM)
                 .write("zinterstore", -4, storing, store(INTERSECTION), DENY_OOM)
-                .write("zdiffstore", -4, storing, (call, out) -> combine(call, out, DIFFERENCE, Use.STORE), DENY_OOM);
+                .write("zdiffstore", -4, storing, store(DIFFERENCE), DENY_OOM);
     }
 
-    private static LaterOptions store(Kind kind) {
-        return new LaterOptions(
-                (call, out) -> combine(call, out, kind, Use.STORE),
-                ClusterLevel.VERSION_0_5,
-                SortedSetCombinations::counts);
-    }
-
-    /** Returns whether {@code AGGREGATE COUNT} follows the keys of a command that stores. */
-    private static boolean counts(Arguments arguments) {
-        Long keys = Numbers.parse(arguments.bytes(2));
-        if (keys == null || keys < 1 || keys > arguments.size()) {
-            return false;
-        }
-        for (int i = 3 + keys.intValue(); i + 1 < arguments.size(); i++) {
-            if (arguments.is(i, "AGGREGATE") && arguments.is(i + 1, "COUNT")) {
-                return true;
-            }
-        }
-        return false;
+    private static RedisCommand.Function store(Kind kind) {
+        return (call, out) -> combine(call, out, kind, Use.STORE);
     }
 
     private static void combine(Call call, ReplyWriter out, Kind kind, Use use) {

@@ -14,7 +14,6 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.SortedSet;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -40,7 +39,7 @@ final class SortedSetCommands {
 
     static Family family() {
         Keys waited = MultiPop.KEYS_BEFORE_TIMEOUT;
-        return new Family("sortedset", ClusterLevel.REDIS)
+        return new Family("sortedset")
                 .write("zadd", -4, Keys.FIRST, ofScores((call, out) -> add(call, out, false)), DENY_OOM, FAST)
                 .write("zincrby", 4, Keys.FIRST, ofScores((call, out) -> add(call, out, true)), DENY_OOM, FAST)
                 .write(

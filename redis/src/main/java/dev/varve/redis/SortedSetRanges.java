@@ -11,7 +11,6 @@ import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.Range;
 import dev.varve.redis.types.SortedSet;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -71,7 +70,7 @@ final class SortedSetRanges {
     private SortedSetRanges() {}
 
     static Family family() {
-        return new Family("sortedset", ClusterLevel.REDIS)
+        return new Family("sortedset")
                 .read("zrange", -4, Keys.FIRST, (call, out) -> read(call, out, null, null))
                 .read("zrevrange", -4, Keys.FIRST, (call, out) -> read(call, out, By.RANK, LAST))
                 .read("zrangebyscore", -4, Keys.FIRST, (call, out) -> read(call, out, By.SCORE, FIRST))

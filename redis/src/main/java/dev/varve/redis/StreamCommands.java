@@ -10,7 +10,6 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -24,13 +23,13 @@ final class StreamCommands {
     static Family family() {
         Keys afterSubcommand = Keys.range(2, 2, 1);
         Keys afterStreams = Keys.NONE.foundBy(StreamRead::findKeys);
-        return new Family("stream", ClusterLevel.REDIS)
-                .write("xadd", -5, Keys.FIRST, trimming(StreamCommands::xadd), DENY_OOM, FAST)
+        return new Family("stream")
+                .write("xadd", -5, Keys.FIRST, StreamCommands::xadd, DENY_OOM, FAST)
                 .read("xlen", 2, Keys.FIRST, StreamCommands::xlen, FAST)
                 .read("xrange", -4, Keys.FIRST, (call, out) -> range(call, out, false))
                 .read("xrevrange", -4, Keys.FIRST, (call, out) -> range(call, out, true))
                 .write("xdel", -3, Keys.FIRST, StreamCommands::xdel, FAST)
-                .write("xtrim", -4, Keys.FIRST, trimming(StreamCommands::xtrim))
+                .write("xtrim", -4, Keys.FIRST, StreamCommands::xtrim)
                 .write("xsetid", -3, Keys.FIRST, StreamCommands::xsetid, DENY_OOM, FAST)
                 .read("xread", -4, afterStreams, StreamRead::run, BLOCKING)
                 .write("xreadgroup", -7, afterStreams, StreamRead::run, BLOCKING, TAKES)
@@ -39,19 +38,10 @@ final class StreamCommands {
                 .read("xpending", -3, Keys.FIRST, PendingCommands::xpending)
                 .write("xclaim", -6, Keys.FIRST, PendingCommands::xclaim, FAST, TAKES)
                 .write("xautoclaim", -6, Keys.FIRST, PendingCommands::xautoclaim, FAST, TAKES)
-                .read("xinfo", -2, afterSubcommand, StreamInfo::xinfo);
-    }
-
-    /** Returns the commands that version 0.4 does not have. */
-    static Family laterFamily() {
-        return new Family("stream", ClusterLevel.VERSION_0_5)
+                .read("xinfo", -2, afterSubcommand, StreamInfo::xinfo)
                 .write("xdelex", -5, Keys.FIRST, StreamDeletions::xdelex, FAST)
                 .write("xackdel", -6, Keys.FIRST, StreamDeletions::xackdel, FAST)
                 .write("xnack", -7, Keys.FIRST, StreamRelease::xnack, FAST);
-    }
-
-    private static LaterOptions trimming(RedisCommand.Function function) {
-        return new LaterOptions(function, ClusterLevel.VERSION_0_5, StreamTrim::hasRule);
     }
 
     private static void xadd(Call call, ReplyWriter out) {

@@ -2,7 +2,6 @@ package dev.varve.redis;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Entry;
@@ -112,13 +111,6 @@ public final class StreamItems implements Items {
         }
         Arguments item = new Arguments(words.toArray(byte[][]::new));
         return item.is(0, "PENDING") && item.is(4, "0");
-    }
-
-    @Override
-    public void requireLevel(KeyView view, List<List<byte[]>> items) {
-        if (items.stream().anyMatch(StreamItems::isReleased)) {
-            StreamRelease.requireLevel(view);
-        }
     }
 
     @Override

@@ -52,7 +52,6 @@ final class StreamMerge {
 
     /** @throws CommandException if an item has the wrong form */
     void add(List<List<byte[]>> items) {
-        StreamItems.STREAM.requireLevel(view, items);
         for (List<byte[]> words : items) {
             Arguments item = new Arguments(words.toArray(byte[][]::new));
             Stream stream = new Stream(rows);

@@ -1,11 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Pending;
 import dev.varve.redis.streams.StreamId;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 
 /**
@@ -57,11 +55,6 @@ final class StreamRelease {
         }
     }
 
-    /** Must precede {@link Group#release}. Scripts and imports do not say beforehand that they need the level. */
-    static void requireLevel(KeyView view) {
-        view.requireLevel(ClusterLevel.VERSION_0_5, "a pending entry that XNACK has released");
-    }
-
     static void xnack(Call call, ReplyWriter out) {
         Group group = StreamArguments.existingGroup(call);
         out.integer(new StreamRelease(call).release(call, group));
@@ -69,7 +62,6 @@ final class StreamRelease {
 
     private long release(Call call, Group group) {
         List<StreamId> ids = StreamArguments.ids(call, firstId, firstId + idCount);
-        requireLevel(call.view());
         long released = 0;
         for (StreamId id : ids) {
             Pending pending = group.pending(id);

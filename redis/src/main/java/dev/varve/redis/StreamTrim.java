@@ -23,18 +23,6 @@ final class StreamTrim {
     private long limit = NOT_GIVEN;
     private boolean approximate;
 
-    /** Returns whether the options name a {@link Rule}. The words of an entry, which follow them, do not count. */
-    static boolean hasRule(Arguments arguments) {
-        for (int i = 2; i < arguments.size(); i++) {
-            if (arguments.is(i, "MAXLEN") || arguments.is(i, "MINID") || arguments.is(i, "LIMIT")) {
-                i += i + 1 < arguments.size() && (arguments.is(i + 1, "~") || arguments.is(i + 1, "=")) ? 2 : 1;
-            } else if (!arguments.is(i, "NOMKSTREAM")) {
-                return Rule.named(arguments, i) != null;
-            }
-        }
-        return false;
-    }
-
     /** Reads an option. Returns the index of the next argument, or the same index if this is no option of trimming. */
     int read(Arguments arguments, int index) {
         if (rule == null) {

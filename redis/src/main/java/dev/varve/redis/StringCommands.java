@@ -6,7 +6,6 @@ import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.redis.RedisCommand.Flag;
-import dev.varve.storage.format.ClusterLevel;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -30,40 +29,40 @@ public final class StringCommands {
     private StringCommands() {}
 
     static Family family() {
-        PlanFunction getrange = new PlanFunction(StringCommands::getrange, StringCommands::getrangeOfWhole);
-        return new Family("string", ClusterLevel.TRANSACTIONS)
-                .read("get", 2, Keys.FIRST, PlanFunction.of(StringCommands::get), Flag.FAST)
-                .read("mget", -2, Keys.ALL, PlanFunction.of(StringCommands::mget), Flag.FAST)
+        PlanFunction getrange = new PlanFunction(StringCommands::getrange);
+        return new Family("string")
+                .read("get", 2, Keys.FIRST, new PlanFunction(StringCommands::get), Flag.FAST)
+                .read("mget", -2, Keys.ALL, new PlanFunction(StringCommands::mget), Flag.FAST)
                 .read("strlen", 2, Keys.FIRST, Inspect.function(StringCommands::strlen, Inspect.NO_BYTES), Flag.FAST)
                 .read("getrange", 4, Keys.FIRST, getrange)
                 .read("substr", 4, Keys.FIRST, getrange)
-                .write("set", -3, Keys.FIRST, PlanFunction.of(StringCommands::set), Flag.DENY_OOM)
-                .write("setnx", 3, Keys.FIRST, PlanFunction.of(StringCommands::setnx), Flag.DENY_OOM, Flag.FAST)
-                .write("setex", 4, Keys.FIRST, PlanFunction.of(StringCommands::setex), Flag.DENY_OOM)
-                .write("psetex", 4, Keys.FIRST, PlanFunction.of(StringCommands::psetex), Flag.DENY_OOM)
+                .write("set", -3, Keys.FIRST, new PlanFunction(StringCommands::set), Flag.DENY_OOM)
+                .write("setnx", 3, Keys.FIRST, new PlanFunction(StringCommands::setnx), Flag.DENY_OOM, Flag.FAST)
+                .write("setex", 4, Keys.FIRST, new PlanFunction(StringCommands::setex), Flag.DENY_OOM)
+                .write("psetex", 4, Keys.FIRST, new PlanFunction(StringCommands::psetex), Flag.DENY_OOM)
                 .write(
                         "getset",
                         3,
                         Keys.FIRST,
-                        PlanFunction.of(StringCommands::getset),
+                        new PlanFunction(StringCommands::getset),
                         Flag.DENY_OOM,
                         Flag.FAST,
                         Flag.TAKES)
-                .write("getdel", 2, Keys.FIRST, PlanFunction.of(StringCommands::getdel), Flag.FAST, Flag.TAKES)
-                .write("getex", -2, Keys.FIRST, PlanFunction.of(StringCommands::getex), Flag.FAST)
-                .write("mset", -3, Keys.range(1, -1, 2), PlanFunction.of(StringCommands::mset), Flag.DENY_OOM)
-                .write("msetnx", -3, Keys.range(1, -1, 2), PlanFunction.of(StringCommands::msetnx), Flag.DENY_OOM)
-                .write("append", 3, Keys.FIRST, PlanFunction.of(StringCommands::append), Flag.DENY_OOM, Flag.FAST)
-                .write("setrange", 4, Keys.FIRST, PlanFunction.of(StringCommands::setrange), Flag.DENY_OOM)
-                .write("incr", 2, Keys.FIRST, PlanFunction.of(StringCommands::incr), Flag.DENY_OOM, Flag.FAST)
-                .write("decr", 2, Keys.FIRST, PlanFunction.of(StringCommands::decr), Flag.DENY_OOM, Flag.FAST)
-                .write("incrby", 3, Keys.FIRST, PlanFunction.of(StringCommands::incrby), Flag.DENY_OOM, Flag.FAST)
-                .write("decrby", 3, Keys.FIRST, PlanFunction.of(StringCommands::decrby), Flag.DENY_OOM, Flag.FAST)
+                .write("getdel", 2, Keys.FIRST, new PlanFunction(StringCommands::getdel), Flag.FAST, Flag.TAKES)
+                .write("getex", -2, Keys.FIRST, new PlanFunction(StringCommands::getex), Flag.FAST)
+                .write("mset", -3, Keys.range(1, -1, 2), new PlanFunction(StringCommands::mset), Flag.DENY_OOM)
+                .write("msetnx", -3, Keys.range(1, -1, 2), new PlanFunction(StringCommands::msetnx), Flag.DENY_OOM)
+                .write("append", 3, Keys.FIRST, new PlanFunction(StringCommands::append), Flag.DENY_OOM, Flag.FAST)
+                .write("setrange", 4, Keys.FIRST, new PlanFunction(StringCommands::setrange), Flag.DENY_OOM)
+                .write("incr", 2, Keys.FIRST, new PlanFunction(StringCommands::incr), Flag.DENY_OOM, Flag.FAST)
+                .write("decr", 2, Keys.FIRST, new PlanFunction(StringCommands::decr), Flag.DENY_OOM, Flag.FAST)
+                .write("incrby", 3, Keys.FIRST, new PlanFunction(StringCommands::incrby), Flag.DENY_OOM, Flag.FAST)
+                .write("decrby", 3, Keys.FIRST, new PlanFunction(StringCommands::decrby), Flag.DENY_OOM, Flag.FAST)
                 .write(
                         "incrbyfloat",
                         3,
                         Keys.FIRST,
-                        PlanFunction.of(StringCommands::incrbyfloat),
+                        new PlanFunction(StringCommands::incrbyfloat),
                         Flag.DENY_OOM,
                         Flag.FAST);
     }
@@ -119,14 +118,6 @@ public final class StringCommands {
 
     private static Plan getrange(Arguments arguments) {
         return Plan.of(slice(arguments), (result, out) -> out.bulk(Objects.requireNonNull(result.value())));
-    }
-
-    private static Plan getrangeOfWhole(Arguments arguments) {
-        Slice slice = slice(arguments);
-        return Plan.of(new Operation.Get(slice.key()), (result, out) -> {
-            byte[] value = result.value();
-            out.bulk(value == null ? new byte[0] : slice.of(value));
-        });
     }
 
     // ---- Writes ----

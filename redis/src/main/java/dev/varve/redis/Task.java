@@ -11,8 +11,6 @@ public interface Task {
     enum Form {
         /** Those that the command consists of. This node applies them, or turns them into plain changes. */
         DIRECT,
-        /** Those that need the lowest level of the cluster. For strings and keys, version 0.2 knows them. */
-        OLDEST,
         /** A {@link RedisCall}, whose result is the reply. */
         CALL
     }

@@ -85,6 +85,7 @@ final class ClientPorts {
                 tls != null,
                 environment.ticker()::nanos,
                 environment.wallClock());
+        network.setReads(options.reads());
         network.traffic().slow().setThreshold(options.insight().slowRequest());
         loops = new EventLoops(network, options.eventLoops());
         try {

@@ -10,12 +10,10 @@ final class LevelLog {
 
     private static final Logger logger = LoggerFactory.getLogger(LevelLog.class);
 
-    private final int minLevel;
     private final int maxLevel;
     private int logged = -1;
 
-    LevelLog(int minLevel, int maxLevel) {
-        this.minLevel = minLevel;
+    LevelLog(int maxLevel) {
         this.maxLevel = maxLevel;
     }
 
@@ -38,19 +36,6 @@ final class LevelLog {
         String line = (logged < 0 ? "The data have level " : "The level of the data has risen to ") + level
                 + ": the oldest version that can open them or join is " + ClusterLevel.oldestVersion(level);
         logged = level;
-        if (level > maxLevel) {
-            return line + ". --max-level " + maxLevel + " cannot lower the level";
-        }
-        if (level < minLevel) {
-            return line + ". --min-level " + minLevel + " is about to raise the level for good";
-        }
-        if (level == ClusterLevel.HIGHEST) {
-            return line;
-        }
-        return line
-                + (maxLevel < ClusterLevel.HIGHEST
-                        ? ". Requests that need more than --max-level " + maxLevel + " are refused"
-                        : ". The first use of a newer feature raises the level for good; --max-level " + level
-                                + " prevents that");
+        return level > maxLevel ? line + ". --max-level " + maxLevel + " cannot lower the level" : line;
     }
 }

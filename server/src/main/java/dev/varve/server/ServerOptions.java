@@ -7,7 +7,6 @@ import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -54,9 +53,6 @@ import org.jspecify.annotations.Nullable;
  *     true if there is a first administrator
  * @param warmUp true to have the code of requests compiled after the start, before {@code /readyz} answers 200.
  *     Requests are served meanwhile. Has no effect with one processor or a heap below 128 MiB. Default: false
- * @param maxLevel the highest level to which requests may raise the store or the cluster, so that older versions can
- *     still open the data. Default: no limit
- * @param minLevel the level to which this node raises the store or the cluster, as soon as all members allow it
  * @param zone the place whose machines may fail together, such as a rack. The replicas of a shard get different ones.
  *     Default: empty, for none
  * @param readsByLease whether reads rely on the leader's lease, unless they ask for something else
@@ -87,8 +83,6 @@ public record ServerOptions(
         @Nullable FirstAdministrator firstAdministrator,
         boolean closedWithoutUsers,
         boolean warmUp,
-        int maxLevel,
-        int minLevel,
         String zone,
         boolean readsByLease,
         Duration electionTimeout) {
@@ -173,18 +167,6 @@ public record ServerOptions(
         if (!zone.matches("[A-Za-z0-9._-]{0,253}")) {
             throw new IllegalArgumentException("--zone must have at most 253 letters, digits, '-', '_' or '.'");
         }
-        if (maxLevel < 0) {
-            throw new IllegalArgumentException("--max-level is " + maxLevel + ", but must be at least 0");
-        }
-        bounds("--min-level", minLevel, 0, ClusterLevel.HIGHEST);
-        if (minLevel > maxLevel) {
-            throw new IllegalArgumentException("--min-level is " + minLevel + ", but --max-level is " + maxLevel
-                    + ". Leave out one of the two options");
-        }
-        if (firstAdministrator != null && maxLevel < ClusterLevel.USERS) {
-            throw new IllegalArgumentException("--first-admin-file needs level " + ClusterLevel.USERS
-                    + ", but --max-level is " + maxLevel + ". Leave out one of the two options");
-        }
         if (nodeId != null && !nodeId.matches("[A-Za-z0-9._-]{1,64}")) {
             throw new IllegalArgumentException("the node id (--node-id) is \"" + nodeId
                     + "\", but must be 1 to 64 letters, digits, '-', '_' or '.'");
@@ -238,9 +220,9 @@ public record ServerOptions(
         return new ValueLimits(maxValueBytes, ValueLimits.of(store).writeBytesMax(), maxStringBytes);
     }
 
-    /** Returns the consistency of a read that names none. Only from its level on do all voters keep a lease safe. */
-    Consistency readsAt(int level) {
-        return readsByLease && level >= ClusterLevel.VERSION_0_5 ? Consistency.LEASE : Consistency.LINEARIZABLE;
+    /** Returns the consistency of a read that names none. */
+    Consistency reads() {
+        return readsByLease ? Consistency.LEASE : Consistency.LINEARIZABLE;
     }
 
     private static void bounds(String name, long value, long min, long max) {
@@ -275,8 +257,6 @@ public record ServerOptions(
         private @Nullable FirstAdministrator firstAdministrator;
         private boolean closedWithoutUsers;
         private boolean warmUp;
-        private int maxLevel = Integer.MAX_VALUE;
-        private int minLevel;
         private String zone = "";
         private boolean readsByLease;
         private Duration electionTimeout = ELECTION_TIMEOUT_MIN;
@@ -419,17 +399,6 @@ public record ServerOptions(
         }
 
         @CanIgnoreReturnValue
-        public Builder maxLevel(int level) {
-            maxLevel = level;
-            return this;
-        }
-
-        public Builder minLevel(int level) {
-            minLevel = level;
-            return this;
-        }
-
-        @CanIgnoreReturnValue
         public Builder zone(String name) {
             zone = name;
             return this;
@@ -486,8 +455,6 @@ public record ServerOptions(
                     firstAdministrator,
                     closedWithoutUsers || firstAdministrator != null,
                     warmUp,
-                    maxLevel,
-                    minLevel,
                     zone,
                     readsByLease,
                     electionTimeout);

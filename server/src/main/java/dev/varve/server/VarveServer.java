@@ -114,12 +114,17 @@ public final class VarveServer implements AutoCloseable {
      * @throws StartupException if the server cannot be started. Everything that was opened is then closed again
      */
     public static VarveServer start(ServerOptions options, Runnable onLive) {
-        return start(options, Environment.system(), onLive, new LevelLog(options.minLevel(), options.maxLevel())::look);
+        return start(
+                options,
+                Environment.system(),
+                onLive,
+                new LevelLog(options.store().maxLevel())::look);
     }
 
     /** Starts the server in the given environment, for tests. */
     static VarveServer start(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {}, new LevelLog(options.minLevel(), options.maxLevel())::look);
+        return start(
+                options, environment, () -> {}, new LevelLog(options.store().maxLevel())::look);
     }
 
     /** Starts a server whose data are thrown away. It does not log their level, which is not that of the real data. */
@@ -136,7 +141,7 @@ public final class VarveServer implements AutoCloseable {
         OwnedFiles files = OwnedFiles.of(environment.files(), options.data());
         Journal journal = new Journal(environment.with(files), options.data(), options.nodeId());
         NodeProfile profile = new NodeProfile(
-                options.maxLevel(), certificates::inUse, redis, journal.events(), options.valueLimits());
+                options.store().maxLevel(), certificates::inUse, redis, journal.events(), options.valueLimits());
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         if (cluster != null && !options.electionTimeout().equals(ServerOptions.ELECTION_TIMEOUT_MIN)) {
             logger.info(
@@ -159,10 +164,7 @@ public final class VarveServer implements AutoCloseable {
             Consumer<ShardHost> shards = host -> Shards.install(
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
-            everySecond(ports.loops(), served, options, levels);
-            if (options.minLevel() > 0) {
-                new MinLevel(options.minLevel(), served, ports.loops()).raise();
-            }
+            everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
             String secret = AdminSecret.write(ofStore, options.data(), http.address(), options.tls() != null);
@@ -214,19 +216,18 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** Does the small periodic tasks now, and then until the ports are closed. */
-    private static void everySecond(EventLoops loops, ServedStore served, ServerOptions options, IntConsumer levels) {
+    private static void everySecond(EventLoops loops, ServedStore served, IntConsumer levels) {
         try {
-            loops.network().setReads(options.readsAt(served.replica().level()));
             served.users().known().uses().sweep();
             served.replicas()
                     .forEach(replica -> replica.store().state().log().stalls().look());
             if (served.replica().store().revision() > 0) { // A new store gets its level with its first write.
-                levels.accept(served.replica().level());
+                levels.accept(served.replica().store().state().clusterLevel());
             }
         } catch (StoreException e) {
             logger.debug("The store is being replaced", e);
         }
-        loops.later(() -> everySecond(loops, served, options, levels), TimeUnit.SECONDS.toMillis(1));
+        loops.later(() -> everySecond(loops, served, levels), TimeUnit.SECONDS.toMillis(1));
     }
 
     /** Keeps the cache of keys and blocks from now on. By default, a server empties it after 15 idle minutes. */

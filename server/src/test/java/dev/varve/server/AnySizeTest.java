@@ -12,7 +12,6 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.CallKind;
@@ -175,38 +174,9 @@ class AnySizeTest {
     }
 
     @Test
-    void aLargeScriptIsRefusedBelowLevel6() throws IOException {
-        ServerOptions options = ServerOptions.builder(DATA)
-                .http("127.0.0.1", 0)
-                .resp(ANY_PORT)
-                .store(SMALL)
-                .maxLevel(ClusterLevel.REDIS)
-                .build();
-        try (VarveServer server = VarveServer.start(options, environment(new SimulatedFileSystem()));
-                RedisSocket redis = connect(server)) {
-            String script = "for i = 1, ARGV[1] do redis.call('SET', 'k' .. i, ('x'):rep(1000)) end return 1";
-
-            assertThat(redis.call("EVAL", script, "0", "40"))
-                    .contains("--max-batch-bytes", "--max-level 5")
-                    .doesNotContain("parts");
-            assertThat(call(redis, "EXISTS k1")).isEqualTo(":0");
-            assertThat(redis.call("EVAL", script, "0", "30")).startsWith(":1");
-            String add = "for i = 1, ARGV[1] do redis.call('SADD', KEYS[1], i .. ('x'):rep(900)) end return 1";
-            for (int members : new int[] {20, 40}) { // Together they exceed a batch, but their difference does not.
-                redis.call("EVAL", add, "1", "set" + members, "20");
-            }
-            redis.call("EVAL", add, "1", "set40", "40");
-            assertThat(call(redis, "SCARD set40")).isEqualTo(":40");
-            assertThat(call(redis, "SDIFFSTORE rest set40 set20")).isEqualTo(":20");
-            assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
-        }
-    }
-
-    @Test
     void aLargePipelineIsSplitAndNotLoggedInParts() throws IOException {
         try (VarveServer server = start(new SimulatedFileSystem());
                 RedisSocket redis = connect(server)) {
-            assertThat(call(redis, "SADD level a")).isEqualTo(":1");
             redis.sendAll(List.of(List.of("SETRANGE", "a", "20000", "x"), List.of("SETRANGE", "b", "20000", "x")));
 
             assertThat(List.of(redis.reply(), redis.reply())).map(String::strip).containsOnly(":20001");
@@ -240,7 +210,7 @@ class AnySizeTest {
             String follower = cluster.leader("a").equals("b") ? "c" : "b";
             try (RedisSocket redis = new RedisSocket(cluster.resp(follower))) {
                 HttpCluster.until(
-                        "the level rises", () -> call(redis, "SADD level a").startsWith(":"));
+                        "it takes writes", () -> call(redis, "SADD first a").startsWith(":"));
                 checkAllCommands(redis);
                 checkScripts(redis);
             }

@@ -9,10 +9,9 @@ import org.junit.jupiter.api.Test;
 class DefaultReadsTest {
 
     @Test
-    void readsUseTheLeaseOnlyWithTheOptionAndItsLevel() {
+    void readsUseTheLeaseOnlyWithTheOption() {
         ServerOptions.Builder options = ServerOptions.builder(Path.of("data"));
-        assertThat(options.build().readsAt(9)).isEqualTo(Consistency.LINEARIZABLE);
-        assertThat(options.readsByLease(true).build().readsAt(8)).isEqualTo(Consistency.LINEARIZABLE);
-        assertThat(options.build().readsAt(9)).isEqualTo(Consistency.LEASE);
+        assertThat(options.build().reads()).isEqualTo(Consistency.LINEARIZABLE);
+        assertThat(options.readsByLease(true).build().reads()).isEqualTo(Consistency.LEASE);
     }
 }

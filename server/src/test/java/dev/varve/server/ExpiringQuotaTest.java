@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.protocol.QuotaList;
 import dev.varve.storage.Durability;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -152,18 +151,5 @@ class ExpiringQuotaTest {
         assertThat(client.call("KEYS", "c/???????")).startsWith("*500000 ");
         assertThat(client.present("c/*/page", List.of("c/1000000/page9", "c/1499500/page9")))
                 .isEqualTo(2);
-    }
-
-    @Test
-    void theQuotaNeedsLevel9(@TempDir Path other) throws IOException {
-        ServerOptions.Builder options = QuotaClient.options(other).maxLevel(ClusterLevel.MORE_REDIS);
-        try (VarveServer old = VarveServer.start(options.build());
-                QuotaClient ofOld = new QuotaClient(old)) {
-            ofOld.set("c/", MIB, "evict");
-            assertThat(ofOld.http("PUT /v1/quotas?prefix=c/&when_full=evict-expiring&max_bytes=" + MIB)
-                            .text())
-                    .contains("needs level 9", "--max-level 8");
-            assertThat(ofOld.await("c/", _ -> true).whenFull()).isEqualTo("evict");
-        }
     }
 }

@@ -5,7 +5,6 @@ import static dev.varve.server.QuotaClient.keys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.QuotaList;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.log.ClusterClock;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -13,7 +12,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -29,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(300)
 class QuotaClusterTest {
 
-    private final AtomicInteger maxLevel = new AtomicInteger(ClusterLevel.REDIS);
     private ShardedCluster cluster;
 
     /** The number of the next key of the cache. */
@@ -37,7 +34,7 @@ class QuotaClusterTest {
 
     @BeforeEach
     void create(@TempDir Path directory) throws IOException {
-        cluster = new ShardedCluster(directory, 4, options -> options.maxLevel(maxLevel.get()));
+        cluster = new ShardedCluster(directory, 4, options -> options);
     }
 
     @AfterEach
@@ -61,7 +58,6 @@ class QuotaClusterTest {
     @Test
     void quotasHoldOnEveryNodeWhateverHappens() throws IOException {
         cluster.startAll();
-        upgrade();
 
         String leader = cluster.leader(0);
         String follower = other(leader);
@@ -107,7 +103,6 @@ class QuotaClusterTest {
 
     @Test
     void aLeaderThatIsCutOffFromTheRootEvictsNothingAfterTheRemovalOfTheQuota() throws IOException {
-        maxLevel.set(Integer.MAX_VALUE);
         cluster.startSharded();
         int shard = cluster.shardOf("c/");
         String cutOff = cluster.nodesOf(shard).stream()
@@ -146,7 +141,6 @@ class QuotaClusterTest {
 
     @Test
     void keysWithoutADeadlineInOneShardPushOutTheCacheInAnother() throws IOException {
-        maxLevel.set(Integer.MAX_VALUE);
         cluster.startSharded("c/p");
         cluster.transfer(
                 cluster.shardOf("c/page"),
@@ -175,7 +169,6 @@ class QuotaClusterTest {
     /** The time of a follower lags by the delay of the root's last entry, and the next entry may take ten seconds. */
     @Test
     void readsProtectTheirKeysOnANodeWhoseTimeLags() throws IOException {
-        maxLevel.set(Integer.MAX_VALUE);
         cluster.startSharded();
         String reader = cluster.nodesOf(cluster.shardOf("c/")).stream()
                 .filter(node -> !node.equals(cluster.leader(0)))
@@ -204,31 +197,6 @@ class QuotaClusterTest {
                 .state()
                 .log()
                 .clock();
-    }
-
-    private void upgrade() throws IOException {
-        maxLevel.set(Integer.MAX_VALUE);
-        for (String node : cluster.nodes()) {
-            if (node.equals("d")) {
-                on(
-                        "a",
-                        client -> ShardedCluster.until(
-                                "the old node prevents a quota",
-                                () -> client.http("PUT /v1/quotas?prefix=t/&max_bytes=" + MIB)
-                                        .text()
-                                        .contains("node 'd' runs with --max-level 5")));
-            }
-            cluster.stop(node);
-            cluster.start(node);
-            cluster.awaitReady(node);
-        }
-        on(
-                "a",
-                client -> ShardedCluster.until(
-                        "the level rises",
-                        () -> client.http("PUT /v1/quotas?prefix=t/&max_bytes=" + MIB)
-                                        .status()
-                                == 204));
     }
 
     /** A write whose home is another shard is refused too, and leaves nothing. */

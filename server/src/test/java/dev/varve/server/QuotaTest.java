@@ -17,7 +17,6 @@ import dev.varve.commands.users.UserOutcome;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.Durability;
 import dev.varve.storage.WriteBatch;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -351,16 +350,5 @@ class QuotaTest {
         Sender admin = new Sender(User.ADMIN_SECRET, 0, 0);
         server.served().users().change(change, admin, WriteSequencer.NO_DEADLINE, outcome::complete);
         assertThat(outcome.join()).matches(UserOutcome::isSaved);
-    }
-
-    @Test
-    void aQuotaNeedsTheLevel(@TempDir Path other) throws IOException {
-        try (VarveServer old = VarveServer.start(
-                        QuotaClient.options(other).maxLevel(ClusterLevel.REDIS).build());
-                QuotaClient ofOld = new QuotaClient(old)) {
-            Answer refused = ofOld.http("PUT /v1/quotas?prefix=a&max_bytes=" + MIB);
-            assertThat(refused.text()).contains("needs level 8", "--max-level 5");
-            assertProblem(ofOld.http("DELETE /v1/quotas?prefix=a"), 404, "quota-not-found");
-        }
     }
 }

@@ -122,7 +122,6 @@ class RememberedRepliesTest {
             try {
                 start(nodes, threads);
                 ClusterNode first = Objects.requireNonNull(nodes.get("a"));
-                HttpCluster.until("the level rises", () -> reachesLevel(first));
                 forward(first, 1, "RPUSH jobs 0 1 2 3 4 5 6 7 8 9");
                 String leader = Objects.requireNonNullElse(first.view().leader(), "a");
                 ClusterNode follower = Objects.requireNonNull(nodes.get(leader.equals("a") ? "b" : "a"));
@@ -194,11 +193,5 @@ class RememberedRepliesTest {
                                                 .filter(ClusterView.MemberView::voter)
                                                 .count()
                                         == 3));
-    }
-
-    private static boolean reachesLevel(ServedStore node) {
-        CompletableFuture<Boolean> reached = new CompletableFuture<>();
-        node.replica().requireLevel(ClusterLevel.REDIS, deadline(node), failure -> reached.complete(failure == null));
-        return reached.join();
     }
 }

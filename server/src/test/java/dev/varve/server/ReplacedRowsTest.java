@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.Store;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -93,7 +92,6 @@ class ReplacedRowsTest {
     @Test
     void onOneServer(@TempDir Path directory) throws IOException {
         ServerOptions options = ServerOptions.builder(directory)
-                .minLevel(ClusterLevel.VERSION_0_5)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .build();
@@ -113,8 +111,7 @@ class ReplacedRowsTest {
     @Test
     @Tag("proof")
     void inAShardAndAfterAChangeOfItsLeader(@TempDir Path directory) throws IOException {
-        try (ShardedCluster cluster =
-                new ShardedCluster(directory, 3, options -> options.minLevel(ClusterLevel.VERSION_0_5))) {
+        try (ShardedCluster cluster = new ShardedCluster(directory, 3, options -> options)) {
             cluster.startSharded("m");
             int shard = cluster.shardOf("z");
             Supplier<Store> leader =

@@ -6,13 +6,11 @@ import dev.varve.protocol.NewSecret;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,7 +28,6 @@ class ShardedPiecesTest {
     private static final int MEMBERS = 1000;
     private static final String ALL = ":" + MEMBERS;
 
-    private final AtomicInteger maxLevel = new AtomicInteger(ClusterLevel.HIGHEST);
     private final FaultyMachine machine = new FaultyMachine();
     private ShardedCluster cluster;
     private RedisSocket client;
@@ -42,8 +39,7 @@ class ShardedPiecesTest {
                 .withMaxValueBytes(BATCH_BYTES / 2)
                 .withMaxBatchBytes(BATCH_BYTES)
                 .withSegmentBytes(1 << 20);
-        cluster =
-                new ShardedCluster(directory, 3, options -> options.store(store).maxLevel(maxLevel.get()));
+        cluster = new ShardedCluster(directory, 3, options -> options.store(store));
         cluster.setEnvironments(_ -> machine.environment());
     }
 
@@ -194,27 +190,6 @@ class ShardedPiecesTest {
         call("ZREMRANGEBYRANK q:z 1 -1");
         assertThat(call("EXEC")).contains("`varve shards keep q:`");
         assertThat(call("ZCARD q:z")).isEqualTo(ALL);
-    }
-
-    @Test
-    void theLevelIsRaisedOnlyWhenAllNodesAllowIt() throws IOException {
-        maxLevel.set(ClusterLevel.MORE_REDIS);
-        start();
-        fillHash("a");
-        assertThat(call("RENAME a q")).contains("needs level 9", "--max-level 8", "Restart it without the option");
-        client.close();
-
-        maxLevel.set(ClusterLevel.HIGHEST);
-        for (String node : cluster.nodes()) {
-            cluster.stop(node);
-            cluster.start(node);
-            cluster.awaitReady(node);
-        }
-        connect();
-        assertThat(leader(0).level()).isEqualTo(ClusterLevel.MORE_REDIS);
-        assertThat(call("RENAME a q")).isEqualTo("+OK");
-        assertThat(call("HLEN q")).isEqualTo(ALL);
-        assertThat(List.of(0, 1, 2)).allMatch(shard -> leader(shard).level() == ClusterLevel.VERSION_0_5);
     }
 
     @Test

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Changes of users at level 8, while the node that leads shard 1 applies nothing of the root. Shard 2 is sound. */
+/** Changes of users while the node that leads shard 1 applies nothing of the root. Shard 2 is sound. */
 @Tag("proof")
 @Timeout(180)
 @Execution(ExecutionMode.SAME_THREAD)
@@ -54,7 +54,7 @@ class ShardedUsersTest {
 
     @BeforeEach
     void start(@TempDir Path directory) throws IOException {
-        cluster = new ShardedCluster(directory, 3, options -> options.maxLevel(8)).startSharded("m");
+        cluster = new ShardedCluster(directory, 3, options -> options).startSharded("m");
         ok("a", "POST /v1/shards/balancer?paused=true", null, "");
         ok("a", "PUT /v1/users/app", null, RIGHTS);
         secret =

@@ -12,7 +12,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.Uploader.Way;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.CallKind;
@@ -41,7 +40,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Uploads to one server that lacks power, space, time, memory or the level. */
+/** Uploads to one server that lacks power, space, time or memory. */
 @Tag("proof")
 @Timeout(240)
 class UploadFaultsTest {
@@ -252,21 +251,10 @@ class UploadFaultsTest {
 
     @ParameterizedTest
     @EnumSource
-    void onlyAStringBeyondTheLimitOfValuesRaisesTheLevel(Way way) throws IOException {
-        int level = ClusterLevel.VERSION_0_5;
+    void aLargeStringIsUploadedAlsoIfItCouldStayPlain(Way way) throws IOException {
         String largest = "x".repeat(9 << 20);
         StoreOptions store = StoreOptions.defaults().withMaxValueBytes(largest.length());
-        try (VarveServer server =
-                VarveServer.start(options().store(store).maxLevel(level - 1).build())) {
-            assertThat(put(server, way, "k", "old")).isEqualTo(OK);
-            assertThat(put(server, way, "k", largest + "x")).contains("--max-level");
-            awaitRows(server, "k", 0);
-        }
         try (VarveServer server = VarveServer.start(options().store(store).build())) {
-            assertThat(put(server, way, "k", largest)).isEqualTo(OK);
-            assertThat(server.served().replica().level()).isEqualTo(level - 1);
-            assertThat(put(server, way, "k", largest + "x")).isEqualTo(OK);
-            assertThat(server.served().replica().level()).isEqualTo(level);
             assertThat(put(server, way, "j", largest)).isEqualTo(OK);
             awaitRows(server, "j", largest.length() / PIECE_BYTES * PIECE_ROWS);
         }

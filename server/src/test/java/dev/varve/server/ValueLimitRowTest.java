@@ -34,13 +34,11 @@ class ValueLimitRowTest {
     private Path directory;
 
     @Test
-    void onlyALargeValueRaisesTheLevelAndTheRowAndItOutlivesItsLimit() throws IOException {
-        try (VarveServer server = VarveServer.start(options().maxLevel(8).build());
+    void onlyALargeValueRaisesTheRowAndItOutlivesItsLimit() throws IOException {
+        try (VarveServer server = VarveServer.start(options().build());
                 RedisSocket redis = connect(server)) {
             assertThat(redis.call("HSET", "h", "small", "v".repeat(BATCH_BYTES)))
                     .isEqualTo(":1");
-            assertThat(redis.call("HSET", "h", "f", LARGEST)).contains("--max-value-bytes", "--max-level 8");
-            assertThat(redis.call("MSET", "s", LARGEST)).contains("--max-value-bytes", "--max-level 8");
             assertThat(redis.call("HLEN", "h")).isEqualTo(":1");
             assertThat(ValueLimitRow.read(server.store().state())).isZero();
         }
@@ -54,7 +52,6 @@ class ValueLimitRowTest {
                             .length())
                     .isGreaterThan(LARGEST.length());
             assertThat(redis.call("MSET", "s", LARGEST + "v")).contains("--max-value-bytes", "--memory");
-            assertThat(server.store().state().clusterLevel()).isEqualTo(ValueLimitRow.LEVEL);
         }
         try (VarveServer server =
                         VarveServer.start(options().maxValueBytes(BATCH_BYTES).build());

@@ -9,7 +9,6 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
@@ -41,8 +40,7 @@ class WatchLargeStringsTest {
     private static ServerOptions.Builder small(ServerOptions.Builder options) {
         return options.store(
                         StoreOptions.defaults().withMaxValueBytes(512 << 10).withMaxBatchBytes(512 << 10))
-                .maxStringBytes(1 << 20)
-                .minLevel(ClusterLevel.VERSION_0_5);
+                .maxStringBytes(1 << 20);
     }
 
     private static VarveServer start(Path directory) {

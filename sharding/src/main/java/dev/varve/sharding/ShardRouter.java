@@ -9,17 +9,17 @@ import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.AppliedQuestions;
+import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.MovedCommand;
-import dev.varve.replication.node.CommandLevel;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.RaftTransport;
-import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.Map;
@@ -57,11 +57,6 @@ public final class ShardRouter {
     private final LeaderCalls calls;
     private final HomeOrder order = new HomeOrder(this::shardWith);
     private final RootDrain<Write> drain;
-
-    /** A cluster with shards has at least the level that enabling needs, also if this node's root lags. */
-    private final CommandLevel level = new CommandLevel(
-            (wanted, deadlineNanos, callback) -> root().replica.requireLevel(wanted, deadlineNanos, callback),
-            () -> Math.max(Catalogue.LEVEL, root().replica.level()));
 
     private final Map<Integer, Lane> lanes = new ConcurrentHashMap<>();
 
@@ -170,8 +165,8 @@ public final class ShardRouter {
 
     /**
      * Submits a command of a sharded cluster; see {@link dev.varve.replication.node.Replica#submit}. Across a split,
-     * the commands of one thread keep their order if they name one and the same key. A command that needs a higher
-     * level first raises that of the root. Other commands overtake one that waits for a {@link ForwardingTurns turn}.
+     * the commands of one thread keep their order if they name one and the same key. Other commands overtake one
+     * that waits for a {@link ForwardingTurns turn}.
      */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         long bytes = command.sizeBytes();
@@ -192,11 +187,10 @@ public final class ShardRouter {
     }
 
     private void submitNow(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        Write write = new Write(command, deadlineNanos, callback);
-        if (level.isReached(command)) {
-            drain.submit(write);
+        if (root().replica.level() < ClusterLevel.BASE) {
+            callback.accept(new Outcome.Failed(BaseLevel.refusal()));
         } else {
-            level.await(command, deadlineNanos, callback, () -> drain.submit(write));
+            drain.submit(new Write(command, deadlineNanos, callback));
         }
     }
 

@@ -24,8 +24,9 @@ final class PlainStore extends Store {
     PlainStore(Path directory, StoreOptions options, Environment environment) {
         super(directory, options, environment);
         try {
+            writer().raiseLevel();
             this.callbacks = new CallbackThread(options.maxPendingBytes());
-        } catch (Error e) { // The system may refuse to start a thread.
+        } catch (RuntimeException | Error e) { // The system may refuse to start a thread.
             super.close();
             throw e;
         }

@@ -1,5 +1,6 @@
 package dev.varve.storage;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
 import java.time.Duration;
 
@@ -36,6 +37,9 @@ import java.time.Duration;
  *     if it is less. For open readers that are behind, up to this. Nothing is kept while the disk has space for less
  *     than 128 MiB of log. The store of a member of a cluster ignores this. 0, the default, stands for 1 GiB, as on
  *     a server. 1 keeps the least
+ * @param maxLevel the level to which the first write raises the store, at least 9. Older versions cannot open a store
+ *     of a higher level than theirs, so 9 keeps the way back to 0.6.0. It never lowers the level. The highest level of
+ *     this version, which also stands for any higher number
  */
 public record StoreOptions(
         int maxKeyBytes,
@@ -50,7 +54,8 @@ public record StoreOptions(
         int maxPendingBytes,
         long cacheBytes,
         Duration snapshotAge,
-        long logRetentionBytes) {
+        long logRetentionBytes,
+        int maxLevel) {
 
     /** The bytes that each change of a batch takes in the log, besides its key and value. */
     public static final int CHANGE_BYTES = Frames.HEADER_BYTES;
@@ -78,7 +83,8 @@ public record StoreOptions(
             16 * MIB,
             Math.min(64L * MIB, Runtime.getRuntime().maxMemory() / 4),
             Duration.ofHours(1),
-            0);
+            0,
+            ClusterLevel.HIGHEST);
 
     public StoreOptions {
         bounds("maxKeyBytes", maxKeyBytes, 1, 65_535);
@@ -93,6 +99,13 @@ public record StoreOptions(
         bounds("cacheBytes", cacheBytes, 0, 1L << 40);
         bounds("the seconds of snapshotAge", snapshotAge.toSeconds(), 1, HUNDRED_YEARS_SECONDS);
         bounds("logRetentionBytes", logRetentionBytes, 0, Long.MAX_VALUE);
+        if (maxLevel < ClusterLevel.BASE) {
+            throw new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    "maxLevel is " + maxLevel + ", but must be at least " + ClusterLevel.BASE
+                            + ", which keeps the way back to version 0.6.0");
+        }
+        maxLevel = Math.min(maxLevel, ClusterLevel.HIGHEST);
     }
 
     /** The defaults, as the parameters state them. */
@@ -146,7 +159,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withMaxValueBytes(int bytes) {
@@ -163,7 +177,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withMaxBatchBytes(int bytes) {
@@ -180,7 +195,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withSegmentBytes(int bytes) {
@@ -197,7 +213,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withMemtableBytes(int bytes) {
@@ -214,7 +231,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withCheckpoint(long bytes, int records) {
@@ -231,7 +249,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withInlineValueBytes(int bytes) {
@@ -248,7 +267,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withCompression(Compression compression) {
@@ -265,7 +285,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withMaxPendingBytes(int bytes) {
@@ -282,7 +303,8 @@ public record StoreOptions(
                 bytes,
                 cacheBytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withCacheBytes(long bytes) {
@@ -299,7 +321,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 bytes,
                 snapshotAge,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withSnapshotAge(Duration age) {
@@ -316,7 +339,8 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 age,
-                logRetentionBytes);
+                logRetentionBytes,
+                maxLevel);
     }
 
     public StoreOptions withLogRetentionBytes(long bytes) {
@@ -333,6 +357,25 @@ public record StoreOptions(
                 maxPendingBytes,
                 cacheBytes,
                 snapshotAge,
-                bytes);
+                bytes,
+                maxLevel);
+    }
+
+    public StoreOptions withMaxLevel(int level) {
+        return new StoreOptions(
+                maxKeyBytes,
+                maxValueBytes,
+                maxBatchBytes,
+                segmentBytes,
+                memtableBytes,
+                checkpointBytes,
+                checkpointRecords,
+                inlineValueBytes,
+                compression,
+                maxPendingBytes,
+                cacheBytes,
+                snapshotAge,
+                logRetentionBytes,
+                level);
     }
 }

@@ -1,7 +1,9 @@
 package dev.varve.storage;
 
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RevisionFrame;
@@ -31,6 +33,9 @@ public final class StoreWriter {
     private final Runnable openCheck;
     private volatile BatchEncoder encoder;
 
+    /** Each write raises the store to this level, if it is below. */
+    private volatile int levelDue;
+
     /** Null in the store of a member of a group: the group writes to its log. */
     private final @Nullable GroupCommit commits;
 
@@ -55,6 +60,30 @@ public final class StoreWriter {
      */
     public void limitValues(int valueBytesMax, int stringBytesMax) {
         encoder = new BatchEncoder(options, valueBytesMax, stringBytesMax);
+    }
+
+    /**
+     * Lets the next write raise the store to {@link StoreOptions#maxLevel}. The row is a part of that write, so it
+     * takes no revision of its own, and a store that is only read keeps its level. Not for the store of a member.
+     */
+    public void raiseLevel() {
+        requireOwnLog();
+        boolean isNew = state.log().lastIndex() == 1 && state.log().recovered().records() == 0;
+        if (state.clusterLevel() < ClusterLevel.USERS && !isNew) {
+            // The time stood still while the store was closed. A deadline from before the jump would come too early.
+            ClusterTime.jumpFirst(state, state.environment().wallMicros());
+        }
+        levelDue = options.maxLevel();
+    }
+
+    /** Returns the level whose formats the next write may have. */
+    public int level() {
+        return Math.max(levelDue, state.clusterLevel());
+    }
+
+    private FrameEncoder withLevel(FrameEncoder frames) {
+        int level = levelDue;
+        return level > state.clusterLevel() ? ClusterLevel.add(frames, level) : frames;
     }
 
     // ------------------------------------------------------------------------------------------------------ steps
@@ -101,7 +130,7 @@ public final class StoreWriter {
             Durability durability,
             WriteCallback callback) {
         GroupCommit.Write write = new GroupCommit.Write(
-                frames,
+                withLevel(frames),
                 stamp,
                 durability != Durability.ACCEPTED,
                 (revision, failure) ->
@@ -156,7 +185,8 @@ public final class StoreWriter {
 
     /** See {@link Store#write}. */
     long write(WriteBatch batch, Durability durability) {
-        GroupCommit.Write write = new GroupCommit.Write(encoder.encode(batch), durability != Durability.ACCEPTED, null);
+        GroupCommit.Write write =
+                new GroupCommit.Write(withLevel(encoder.encode(batch)), durability != Durability.ACCEPTED, null);
         admit(batch);
         state.pace(write.frames().sizeBytes());
         try {

@@ -78,7 +78,15 @@ class StoreOptionsTest {
                         16 << 20,
                         64 << 20,
                         Duration.ofHours(1),
-                        0));
+                        0,
+                        10));
+    }
+
+    @Test
+    void theLimitOfTheLevelIsAtLeastNine() {
+        assertThatThrownBy(() -> DEFAULTS.withMaxLevel(8))
+                .hasMessageContainingAll("maxLevel is 8", "at least 9", "0.6.0");
+        assertThat(DEFAULTS.withMaxLevel(Integer.MAX_VALUE)).isEqualTo(DEFAULTS);
     }
 
     @Test
@@ -98,8 +106,9 @@ class StoreOptionsTest {
     @Test
     void eachWithChangesOneOptionOnly() {
         StoreOptions all = new StoreOptions(
-                1, 2, 3, 300_000, 70_000, 80_000, 200, 9, Compression.ZSTD, 90_000, 5, Duration.ofDays(2), 7);
-        StoreOptions stepByStep = DEFAULTS.withLogRetentionBytes(7)
+                1, 2, 3, 300_000, 70_000, 80_000, 200, 9, Compression.ZSTD, 90_000, 5, Duration.ofDays(2), 7, 9);
+        StoreOptions stepByStep = DEFAULTS.withMaxLevel(9)
+                .withLogRetentionBytes(7)
                 .withSnapshotAge(Duration.ofDays(2))
                 .withCacheBytes(5)
                 .withMaxPendingBytes(90_000)

@@ -98,7 +98,7 @@ class LostShardPageTest {
         try (ClusterProcesses cluster = new ClusterProcesses(
                 directory,
                 ClusterProcesses.NAMES,
-                List.of("--max-level=8"),
+                List.of(),
                 (_, _, listened) -> listened,
                 (_, jvm, arguments) -> Program.command(jvm, arguments))) {
             url = cluster.start().node("n1").url();

@@ -59,7 +59,7 @@ class ReleasedStores030Test extends ReleasedStoresContract {
             long before = server.store().state().passedEntries();
             assertThat(redis.call("ZRANK", "board", "m900")).isEqualTo(":" + members.indexOf(900));
             assertThat(server.store().state().passedEntries() - before).isLessThan(400);
-            assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
+            assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
         }
     }
 

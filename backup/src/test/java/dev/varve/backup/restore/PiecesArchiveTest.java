@@ -23,7 +23,6 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoredKeys;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -68,8 +67,7 @@ class PiecesArchiveTest {
         states.put(0L, "");
         source.start();
         Thresholds small = new Thresholds(2, 100, 10, 2, 200, 200, 128, 4, 4);
-        try (LocalSequencer sequencer =
-                new LocalSequencer(source.store, Thread::startVirtualThread, ClusterLevel.HIGHEST, small)) {
+        try (LocalSequencer sequencer = new LocalSequencer(source.store, Thread::startVirtualThread, small)) {
             write(sequencer, "old aAbBcCdDeEfFgGhHiIjJkKlL", new Step(view -> {
                 Rows rows = view.create(OLD, KeyType.HASH);
                 "abcdefghijkl".chars().forEach(c -> put(rows, c, Character.toUpperCase(c)));

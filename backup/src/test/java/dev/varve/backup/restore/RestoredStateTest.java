@@ -115,12 +115,12 @@ class RestoredStateTest {
     void theLevelIsThatOfTheMoment() throws IOException {
         source.start();
         long before = source.put("a", "");
-        long after = source.write(ClusterLevel.row(ClusterLevel.TRANSACTIONS));
+        long after = source.write(ClusterLevel.row(ClusterLevel.REDIS));
         source.archive();
         try (Restored old = source.restore(source.revision(before));
                 Restored raised = source.restore(source.revision(after))) {
             assertThat(old.store().state().clusterLevel()).isZero();
-            assertThat(raised.store().state().clusterLevel()).isEqualTo(ClusterLevel.TRANSACTIONS);
+            assertThat(raised.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
         }
     }
 

@@ -18,6 +18,7 @@ import dev.varve.server.VarveServer;
 import dev.varve.storage.Compression;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.ByteSizes;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
@@ -226,17 +227,9 @@ public final class ServeCommand implements Callable<Integer> {
             names = "--max-level",
             paramLabel = "N",
             description =
-                    "Refuse requests that would raise the level of the data above N, so that you can go back to an"
-                            + " older version after an upgrade. 'varve cluster status' shows the level. Default: no limit.")
+                    "Keep the level of the data at N or below. Level 9 keeps the way back to version 0.6.0, and is the"
+                            + " lowest. 'varve cluster status' shows the level. Default: no limit.")
     private int maxLevel = Integer.MAX_VALUE;
-
-    @Option(
-            names = "--min-level",
-            paramLabel = "N",
-            description =
-                    "Raise the level of the data to N once all nodes can read it. Versions that cannot read N will not"
-                            + " open the data again. Level 8 makes writes with a time to live faster. Default: 0.")
-    private int minLevel;
 
     /** The values of {@code --reads}. */
     private enum Reads {
@@ -250,7 +243,7 @@ public final class ServeCommand implements Callable<Integer> {
             description =
                     "How a node of a cluster confirms reads, on both ports. With 'linearizable' each read waits for a"
                             + " majority. With 'lease' the leader answers alone, which is faster, but can return old values"
-                            + " if its clock stops or runs 10%% slow. 'lease' needs level 9. Default: linearizable.")
+                            + " if its clock stops or runs 10%% slow. Default: linearizable.")
     private Reads reads = Reads.LINEARIZABLE;
 
     @Option(
@@ -479,6 +472,7 @@ public final class ServeCommand implements Callable<Integer> {
                                     : bytes("--max-key-bytes", maxKey, KEY_BYTES_BOUND))
                     .withMaxBatchBytes(bytes("--max-batch-bytes", maxBatch, StoreOptions.VALUE_BYTES_BOUND))
                     .withCompression(compression)
+                    .withMaxLevel(maxLevel())
                     .withLogRetentionBytes(logRetentionOfStore())
                     .withSnapshotAge(Usage.unlessWithin(
                             "--snapshot-age", snapshotAge, Duration.ofSeconds(1), SNAPSHOT_AGE_MAX, Durations::show));
@@ -499,8 +493,6 @@ public final class ServeCommand implements Callable<Integer> {
                             "--max-connections", maxConnections, 1, CONNECTIONS_MAX, Object::toString))
                     .tls(certificate.files())
                     .insecure(insecure)
-                    .maxLevel(maxLevel)
-                    .minLevel(minLevel)
                     .zone(zone)
                     .electionTimeout(Usage.unlessWithin(
                             "--election-timeout",
@@ -528,6 +520,15 @@ public final class ServeCommand implements Callable<Integer> {
         } catch (IllegalArgumentException | StoreException e) {
             throw new Usage(e.getMessage() == null ? e.toString() : e.getMessage());
         }
+    }
+
+    private int maxLevel() {
+        if (maxLevel < ClusterLevel.BASE) {
+            throw new Usage("--max-level is " + maxLevel + ", but must be at least " + ClusterLevel.BASE
+                    + ". Remove the option from all nodes, or give " + ClusterLevel.BASE
+                    + " to keep the way back to version 0.6.0");
+        }
+        return maxLevel;
     }
 
     /** What a single server keeps for watches; 0 for the default. */

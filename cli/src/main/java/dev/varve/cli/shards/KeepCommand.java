@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
         name = "keep",
         description = {
             "Keeps all keys with a prefix in one shard.",
-            "Splits inside the prefix are refused from then on. If the prefix is split already, the balancer merges its shards, and the command waits for that. This removes the pins inside the prefix, and raises the cluster to level 9, which versions before 0.5.0 cannot open.",
+            "Splits inside the prefix are refused from then on. If the prefix is split already, the balancer merges its shards, and the command waits for that. This removes the pins inside the prefix.",
             "-o json prints the answer of /v1/shards. Exit code 1: the merges cannot go on for now."
         })
 final class KeepCommand implements Callable<Integer> {

@@ -55,13 +55,11 @@ record SettingEffect(
                         .mapToLong(node -> Math.max(0, node.replicaLimit() * 3 / 4 - node.replicas()))
                         .sum()
                 / Math.max(1, status.replicas());
-        boolean mayMerge =
-                now.obstacles().stream().noneMatch(each -> each.cause().equals(ShardStatus.Obstacle.LEVEL));
         return new SettingEffect(
                 splitBytes,
                 splits,
                 freePlaces,
-                mayMerge ? merges(status.shards(), sizes, splitBytes) : 0,
+                merges(status.shards(), sizes, splitBytes),
                 replaced(status, wanted.replaceAfterSeconds()),
                 splits > splits(sizes, now.splitBytes()) && 2 * splits > freePlaces);
     }

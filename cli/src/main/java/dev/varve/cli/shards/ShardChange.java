@@ -84,10 +84,6 @@ abstract sealed class ShardChange implements Callable<Integer> {
                 description = "The number of nodes that hold each shard: 3 or 5. Default: ${DEFAULT-VALUE}.")
         private int replicas;
 
-        @Option(names = "--preview", hidden = true, description = "Has no effect. Older scripts still pass it.")
-        @SuppressWarnings("UnusedVariable")
-        private boolean preview;
-
         @Option(names = "--yes", description = "Do not ask before shards are enabled.")
         private boolean yes;
 
@@ -173,7 +169,6 @@ abstract sealed class ShardChange implements Callable<Integer> {
                 "Merges two neighbouring shards into a new one, and waits for the result.",
                 "The larger shard copies the smaller one while requests go on. The new shard is on the nodes of the"
                         + " larger one, and both old shards are deleted later. The command removes the pin of their boundary.",
-                "The first merge raises the cluster to level 9, which versions before 0.5.0 cannot open.",
                 OUTPUT
             })
     static final class Merge extends ShardChange {

@@ -167,7 +167,7 @@ class ShardsCommandTest {
         lists.add(status(List.of(job("enable", "done", 0, null)), shard(1, null, null, "a:leader", "b", "c")));
         assertThat(shell.input("y\n".getBytes(UTF_8)).run("shards", "enable")).isZero();
         assertThat(shell.out()).isEqualTo("Shard 1 has all keys, on a b c.\n");
-        assertThat(shell.run("shards", "enable", "--preview", "--yes")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.run("shards", "enable", "--yes")).isEqualTo(ExitCode.FAILED);
         assertThat(changes).containsExactly("POST /v1/shards/enable?replicas=3&confirm=true");
     }
 

@@ -8,7 +8,6 @@ import dev.varve.redis.StringItem;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;
 import java.io.IOException;
@@ -40,25 +39,23 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 class MoveOnShardsTest extends FollowFixture {
 
-    /** With this limit and at level 8, a few thousand members are too many for a write across shards. */
+    /** With this limit, a few thousand members are too many for a sort across shards. */
     private static final int BATCH_BYTES = 128 << 10;
 
+    private static final StoreOptions SMALL =
+            StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES / 2).withMaxBatchBytes(BATCH_BYTES);
+
+    private static final String SORT = "SORT big ALPHA STORE renamed";
     private static final String TICKET = "\0varve-move";
 
     private final Map<String, VarveServer> nodes = new ConcurrentHashMap<>();
 
     @Override
     VarveServer serve(String name) {
-        return startNodes(ClusterLevel.MORE_REDIS);
+        return startNodes("small", SMALL);
     }
 
-    private VarveServer startNodes(int levelMax) {
-        return startNodes(
-                levelMax,
-                StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES / 2).withMaxBatchBytes(BATCH_BYTES));
-    }
-
-    private VarveServer startNodes(int levelMax, StoreOptions store) {
+    private VarveServer startNodes(String name, StoreOptions store) {
         Map<String, ClusterSettings.Address> peers = new LinkedHashMap<>();
         try {
             for (String node : List.of("n1", "n2", "n3")) {
@@ -69,24 +66,23 @@ class MoveOnShardsTest extends FollowFixture {
         }
         peers.keySet().stream()
                 .map(node -> CompletableFuture.runAsync(
-                        () -> startNode(node, peers, levelMax, store), Thread::startVirtualThread))
+                        () -> startNode(node, peers, name, store), Thread::startVirtualThread))
                 .toList()
                 .forEach(CompletableFuture::join);
         return node("n1");
     }
 
-    private void startNode(String node, Map<String, ClusterSettings.Address> peers, int levelMax, StoreOptions store) {
+    private void startNode(String node, Map<String, ClusterSettings.Address> peers, String name, StoreOptions store) {
         int port = Objects.requireNonNull(peers.get(node)).port();
         ClusterSettings cluster = new ClusterSettings(
                 "127.0.0.1", port, peers, true, null, ClusterSettings.Credentials.NONE, 0, 32 << 20, false, false);
         nodes.put(
                 node,
-                VarveServer.start(options(node + "-" + levelMax)
+                VarveServer.start(options(node + "-" + name)
                         .nodeId(node)
                         .cluster(cluster)
                         .store(store)
                         .maxStringBytes(2 * StringItem.WHOLE_BYTES_MAX)
-                        .maxLevel(levelMax)
                         .build()));
     }
 
@@ -211,16 +207,16 @@ class MoveOnShardsTest extends FollowFixture {
         succeed(check);
         assertThat(shell.out()).doesNotContain("shards");
         Import moving = new Import(as("", redis), "--all-databases").following();
-        send(redis, "RENAME big renamed");
+        send(redis, SORT);
         moving.finish();
         succeed(check);
-        assertThat(shell.out()).contains("Programs send RENAME.");
+        assertThat(shell.out()).contains("Programs send SORT.");
         enableShards();
         verify(redis);
 
         moving = new Import(as("", redis), "--all-databases", "--mirror", "--yes", "--replace-live-data").following();
-        send(redis, "RENAME renamed big");
-        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply RENAME", "several shards");
+        send(redis, SORT);
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT", "several shards");
         new Import(as("", redis), "--all-databases", "--restart").following().finish();
         verify(redis);
     }
@@ -239,9 +235,7 @@ class MoveOnShardsTest extends FollowFixture {
     }
 
     @Test
-    void largeCollectionsCrossShardsAtLevel9() throws Exception {
-        stopNodes();
-        server = startNodes(ClusterLevel.VERSION_0_5);
+    void largeCollectionsCrossShards() throws Exception {
         enableShards();
         RedisAddress redis = startRedis(NO_DELAY);
         fill(redis);
@@ -260,7 +254,7 @@ class MoveOnShardsTest extends FollowFixture {
     @Test
     void longStringsGoThroughEveryToolOnShards() throws Exception {
         stopNodes();
-        server = startNodes(ClusterLevel.VERSION_0_5, StoreOptions.defaults());
+        server = startNodes("large", StoreOptions.defaults());
         enableShards();
         RedisAddress redis = startRedis(NO_DELAY);
         send(redis, "SETRANGE long " + StringItem.WHOLE_BYTES_MAX + " end", "SETRANGE medium 9000000 end");
@@ -305,13 +299,12 @@ class MoveOnShardsTest extends FollowFixture {
     /** Returns an import that continues behind that command. It uses the leader first. */
     private Import stopAtACommandThatCannotSpanShards(RedisAddress redis, Import moving, VarveServer leader)
             throws Exception {
-        send(redis, "RENAME big renamed", "DEL renamed");
-        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply RENAME of 'big'", "needs level 9");
+        send(redis, SORT, "DEL renamed");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT of 'big'", "several shards");
         assertThat(new Import(as("", redis), "--all-databases").ends(ExitCode.FAILED))
-                .contains("cannot apply RENAME of 'big'");
+                .contains("cannot apply SORT of 'big'");
 
         // As if the step had been applied, and the import had been killed before it could advance the position.
-        await(varve(), "DEL big", "0");
         await(varve(), "SET big" + TICKET + " used XX GET", "used");
         use(Stream.concat(Stream.of(leader), others(leader)));
         return new Import(as("", redis), "--all-databases").following();

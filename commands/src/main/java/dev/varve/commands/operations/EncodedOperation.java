@@ -1,13 +1,12 @@
 package dev.varve.commands.operations;
 
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
 
 /**
- * An operation of a module above this one, such as a Redis command. It travels to the leader in bytes of its own, and
- * needs at least {@link ClusterLevel#REDIS}. The request row of a named command remembers its result.
+ * An operation of a module above this one, such as a Redis command. It travels to the leader in bytes of its own. The
+ * request row of a named command remembers its result.
  */
 public interface EncodedOperation extends Operation {
 
@@ -40,11 +39,6 @@ public interface EncodedOperation extends Operation {
     /** Returns the bytes of {@link #encode} in pieces. A large piece may be an array of the operation. */
     default List<byte[]> encodeInPieces() {
         return List.of(encode());
-    }
-
-    @Override
-    default int level() {
-        return ClusterLevel.REDIS;
     }
 
     /** Returns whether the result must survive a change of the leader, even if the command starts on the leader. */

@@ -151,14 +151,6 @@ public interface KeyView {
     /** Refuses the command early if a key's quota cannot take so many bytes, less those that the command has freed. */
     default void requireQuota(byte[] key, long bytes) {}
 
-    /**
-     * Lets the cluster reach a level before the operation writes what older nodes would misread. Refuses the whole
-     * command if that is not possible.
-     *
-     * @param feature what needs the level, for the error
-     */
-    default void requireLevel(int level, String feature) {}
-
     /** Counts work that the view does not see. A step takes about as long as a read from memory. */
     void spend(int steps);
 

@@ -73,11 +73,6 @@ public interface Operation {
         return false;
     }
 
-    /** Returns the cluster level that the operation needs, if that is above the level of transactions; or 0. */
-    default int level() {
-        return 0;
-    }
-
     /** Returns whether the operation changes nothing, so that any node can apply it to a snapshot. */
     default boolean onlyReads() {
         return false;

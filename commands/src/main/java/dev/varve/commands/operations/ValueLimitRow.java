@@ -2,7 +2,6 @@ package dev.varve.commands.operations;
 
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -14,9 +13,6 @@ import java.nio.ByteBuffer;
  * {@code docs/formats/requests.md}.
  */
 public final class ValueLimitRow {
-
-    /** From this level on, all nodes accept messages with the largest values. */
-    public static final int LEVEL = ClusterLevel.VERSION_0_5;
 
     private static final byte[] KEY = {38};
 

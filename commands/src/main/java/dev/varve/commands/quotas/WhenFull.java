@@ -1,28 +1,22 @@
 package dev.varve.commands.quotas;
 
-import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
 
 /** What a quota does when its prefix is full. The numbers are stored, and never change. */
 public enum WhenFull {
     /** Refuses writes. */
-    REFUSE(0, "refuse", ClusterLevel.MORE_REDIS),
+    REFUSE(0, "refuse"),
     /** Evicts any keys. */
-    EVICT(1, "evict", ClusterLevel.MORE_REDIS),
-    /**
-     * Evicts keys that have a deadline, and refuses writes when the others fill the prefix. Version 0.4 would take its
-     * number for one of the other two.
-     */
-    EVICT_EXPIRING(2, "evict-expiring", ClusterLevel.VERSION_0_5);
+    EVICT(1, "evict"),
+    /** Evicts keys that have a deadline, and refuses writes when the others fill the prefix. */
+    EVICT_EXPIRING(2, "evict-expiring");
 
     private final int number;
     private final String text;
-    private final int level;
 
-    WhenFull(int number, String text, int level) {
+    WhenFull(int number, String text) {
         this.number = number;
         this.text = text;
-        this.level = level;
     }
 
     /**
@@ -52,11 +46,6 @@ public enum WhenFull {
     /** Returns the name in requests, answers and metrics. */
     public String text() {
         return text;
-    }
-
-    /** Returns the {@link ClusterLevel} that such a quota needs. */
-    public int level() {
-        return level;
     }
 
     /** Returns whether a key may be evicted. Its deadline is 0 if it has none. */

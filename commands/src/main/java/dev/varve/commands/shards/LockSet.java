@@ -630,8 +630,7 @@ public final class LockSet implements AutoCloseable {
     /** Asks the only shard, the source of a merge, to write the prepared row that freezes it. */
     public void freeze(Descriptor retired, Consumer<@Nullable Setback> done) {
         prepareWith(
-                part -> new ShardRequest.Prepare(
-                        attempt, part.held().lock(), Slice.EMPTY, ClusterLevel.VERSION_0_5, retired),
+                part -> new ShardRequest.Prepare(attempt, part.held().lock(), Slice.EMPTY, ClusterLevel.BASE, retired),
                 done);
     }
 

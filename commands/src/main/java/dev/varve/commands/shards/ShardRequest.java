@@ -74,7 +74,7 @@ public sealed interface ShardRequest {
 
     /**
      * Writes rows of a locked key, under a generation that no head names yet. The reply {@code Done} confirms their
-     * commit. It needs {@link ClusterLevel#VERSION_0_5}.
+     * commit.
      *
      * @param number counts the pieces of the lock from 1. The next one is sent only after the reply
      */
@@ -103,7 +103,7 @@ public sealed interface ShardRequest {
 
         /** Returns the message that a home of some level sends. The slice may have any format of that level. */
         public Prepare at(int homeLevel) {
-            return homeLevel < ClusterLevel.VERSION_0_5 ? this : new Prepare(attempt, lock, slice, homeLevel, retired);
+            return new Prepare(attempt, lock, slice, Math.max(homeLevel, ClusterLevel.BASE), retired);
         }
     }
 

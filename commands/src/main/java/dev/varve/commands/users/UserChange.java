@@ -3,7 +3,6 @@ package dev.varve.commands.users;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.quotas.QuotaChange;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 
 /** A change of a user, the libraries, a quota or a setting, which the leader decides. Its arrays must not change. */
@@ -11,22 +10,6 @@ public sealed interface UserChange {
 
     /** Returns the name of the user. */
     String name();
-
-    /**
-     * Returns the {@link ClusterLevel} that the cluster needs for the change. A version that does not know users treats
-     * every request as one of {@code anonymous}, and no secret as expired.
-     */
-    default int level() {
-        boolean needed = switch (this) {
-            case Put put ->
-                put.name().equals(User.ANONYMOUS)
-                        && (put.disabled() || !put.rights().contains(Right.ALL));
-            case AddSecret add -> add.lifetimeMicros() != 0;
-            case Found _ -> true;
-            case Remove _, RemoveSecret _, OfLibraries _, OfEvents _, OfQuota _ -> false;
-        };
-        return needed ? ClusterLevel.USERS : 0;
-    }
 
     /** Who must be able to administer the cluster after a change. */
     enum Guard {
@@ -71,11 +54,6 @@ public sealed interface UserChange {
         public String name() {
             return "";
         }
-
-        @Override
-        public int level() {
-            return ClusterLevel.MORE_REDIS;
-        }
     }
 
     /** Sets or removes a quota, and changes no user. */
@@ -85,11 +63,6 @@ public sealed interface UserChange {
         public String name() {
             return "";
         }
-
-        @Override
-        public int level() {
-            return change.whenFull().level();
-        }
     }
 
     /** Changes the setting for keyspace events, and no user. */
@@ -98,11 +71,6 @@ public sealed interface UserChange {
         @Override
         public String name() {
             return "";
-        }
-
-        @Override
-        public int level() {
-            return ClusterLevel.MORE_REDIS;
         }
     }
 

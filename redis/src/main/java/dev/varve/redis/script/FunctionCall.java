@@ -13,7 +13,6 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.ReplyBytes;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
@@ -90,11 +89,6 @@ final class FunctionCall extends LuaCall {
             out.encoded(new byte[] {LIBRARY});
             out.encoded(library.encode());
         });
-    }
-
-    @Override
-    public int level() {
-        return ClusterLevel.MORE_REDIS;
     }
 
     @Override

@@ -56,12 +56,11 @@ public final class Functions {
      * Plans {@code FCALL function numkeys key ... argument ...}.
      *
      * @param readOnly whether the command is {@code FCALL_RO}
-     * @param hasLevel false if the data can have no library yet. The call must not raise their level
      */
-    public Plan call(Arguments arguments, boolean readOnly, boolean version3, boolean hasLevel) {
+    public Plan call(Arguments arguments, boolean readOnly, boolean version3) {
         boolean isName = arguments.bytes(1).length <= Registry.NAME_LENGTH_MAX;
         Libraries.Found known = isName ? libraries().find(arguments.text(1)) : null;
-        if (!isName || (known == null && !hasLevel)) {
+        if (!isName) {
             throw new CommandException(NOT_FOUND);
         } else if (Numbers.parse(arguments.bytes(2)) == null) {
             throw new CommandException("ERR Bad number of keys provided");

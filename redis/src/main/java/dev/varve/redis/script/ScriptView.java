@@ -162,11 +162,6 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
-    public void requireLevel(int level, String feature) {
-        view.requireLevel(level, feature);
-    }
-
-    @Override
     public long heldBytes() {
         return heldBytes;
     }

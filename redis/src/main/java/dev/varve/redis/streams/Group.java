@@ -276,7 +276,7 @@ public final class Group {
     }
 
     /**
-     * Makes an entry pending without a consumer. Version 0.4 cannot read that, so the caller has required the level.
+     * Makes an entry pending without a consumer.
      *
      * @param before the entry as it is pending now, or null if it is not
      */

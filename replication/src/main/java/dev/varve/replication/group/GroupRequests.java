@@ -31,6 +31,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import dev.varve.storage.engine.NodeResources;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -114,7 +115,7 @@ public final class GroupRequests {
         this.admission = admission;
         this.watch = watch;
         this.overdue = OverdueKeys.ofMember(store);
-        StoredState state = new StoredState(store, users, overdue);
+        StoredState state = new StoredState(store, users);
         this.counts = state.counts();
         NodeResources resources = store.state().resources();
         this.memory =
@@ -198,10 +199,20 @@ public final class GroupRequests {
             super(transport, turns, writeBytesMax);
         }
 
+        /** A leader of 0.6.0 would accept new formats at any level, so commands wait here until the root has risen. */
         @Override
         public @Nullable String leader() {
             String node = leader.get();
-            return transport.identity().node().equals(node) ? null : node;
+            return transport.identity().node().equals(node) || isBelowBase() ? null : node;
+        }
+
+        @Override
+        public StoreException explain(StoreException failure) {
+            return isBelowBase() && leader.get() != null ? BaseLevel.refusal() : failure;
+        }
+
+        private boolean isBelowBase() {
+            return transport.shard() == 0 && store.state().clusterLevel() < ClusterLevel.BASE;
         }
 
         @Override
@@ -215,9 +226,13 @@ public final class GroupRequests {
         }
     }
 
-    /** Called when this node leads in a term; see {@link ReplicaNode.Listener#leading}. */
-    public void leading(long term) {
-        decisions.begin(term, () -> {
+    /**
+     * Called when this node leads in a term; see {@link ReplicaNode.Listener#leading}.
+     *
+     * @param first see {@link LeaderSequencer#begin}
+     */
+    public void leading(long term, Runnable first) {
+        decisions.begin(term, first, () -> {
             logger.info(
                     "{}node '{}' leads in term {}",
                     transport.logPrefix(),
@@ -341,16 +356,6 @@ public final class GroupRequests {
     /** See {@link WriteSequencer#onRangeDelete}. */
     public void onRangeDelete(BiConsumer<Sender, List<KeyRange>> listener) {
         sequencer.onRangeDelete(listener);
-    }
-
-    /** Lets each command of a client pass a gate before this node decides it. */
-    public void holdBackBy(LeaderSequencer.Gate levels) {
-        decisions.holdBackBy(levels);
-    }
-
-    /** See {@link WriteSequencer#raiseLevelBy}. */
-    public void raiseLevelBy(WriteSequencer.Raising way) {
-        sequencer.raiseLevelBy(way);
     }
 
     /** See {@link WriteSequencer#allowValuesBy}. */

@@ -36,19 +36,6 @@ public final class LeaderSequencer {
 
     private volatile boolean begun;
 
-    /** Null except in a shard. The sender of a command has raised only the level of the root. */
-    private volatile @Nullable Gate gate;
-
-    /** Holds back the commands that need a higher level, and keeps the order of each key. */
-    public interface Gate {
-
-        /** Returns whether a command can be submitted at once. */
-        boolean isReached(Command command);
-
-        /** Runs {@code submit} when the command may be decided, or passes its failure to the callback. */
-        void await(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit);
-    }
-
     /**
      * Creates the sequencer, which starts suspended.
      *
@@ -76,24 +63,26 @@ public final class LeaderSequencer {
      * continues, and so do the writes proposed in it. The sequencer then waits until they have ended, because only then
      * does the applied state include them.
      *
+     * @param first run just before that, to submit the commands that must precede those of all clients
      * @param then run when the sequencer decides commands; not run if the term ends before
      */
-    public synchronized void begin(long newTerm, Runnable then) {
+    public synchronized void begin(long newTerm, Runnable first, Runnable then) {
         term = newTerm;
         if (proposer != null && proposerTerm == newTerm) {
-            proposer.close(() -> resume(newTerm, then));
+            proposer.close(() -> resume(newTerm, first, then));
         } else {
-            resume(newTerm, then);
+            resume(newTerm, first, then);
         }
     }
 
-    private synchronized void resume(long newTerm, Runnable then) {
+    private synchronized void resume(long newTerm, Runnable first, Runnable then) {
         if (term != newTerm || begun) {
             return; // Leadership has changed while this node waited for earlier writes.
         }
         proposerTerm = newTerm;
         proposer = proposers.apply(newTerm);
         sequencer.resume(proposer, newTerm);
+        first.run();
         begun = true;
         following.end(ticker.nanos());
         then.run();
@@ -125,11 +114,6 @@ public final class LeaderSequencer {
         return begun;
     }
 
-    /** Lets each command of a client pass a gate first. */
-    void holdBackBy(Gate levels) {
-        gate = levels;
-    }
-
     /**
      * Decides a command with the sequencer of this node. An answer without a write comes from the applied state, which
      * is out of date if another node leads by now. So it is given only after a ReadIndex round, and only if this node
@@ -141,22 +125,10 @@ public final class LeaderSequencer {
 
     /** Decides a command of a client, which may wait only until a deadline. */
     public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        Gate levels = gate;
-        if (levels == null || levels.isReached(command)) {
+        if (begun) {
             submit(command, deadlineNanos, callback);
         } else {
-            levels.await(command, deadlineNanos, callback, () -> submitUnlessLate(command, deadlineNanos, callback));
-        }
-    }
-
-    /** The client of a late command may have sent it again. */
-    private void submitUnlessLate(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        if (deadlineNanos != WriteSequencer.NO_DEADLINE && ticker.nanos() - command.deadlineNanos(deadlineNanos) > 0) {
-            callback.accept(new Outcome.Failed(new StoreException(
-                    StoreException.Kind.OVERLOADED,
-                    "the write has waited for the level of its shard until its deadline; nothing was written")));
-        } else {
-            submit(command, deadlineNanos, callback);
+            callback.accept(new Outcome.Failed(notLeading()));
         }
     }
 

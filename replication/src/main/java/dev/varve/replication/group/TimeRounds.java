@@ -55,9 +55,6 @@ final class TimeRounds implements ReadRounds.Round {
 
     /** Answers {@link #CALL}. */
     CompletableFuture<Empty> log() {
-        if (!overdue.areHidden()) { // The other node has applied the level, so this one does not lead any more.
-            throw LeaderSequencer.notLeading();
-        }
         return Tasks.future(done -> decisions.decide(
                 Command.logTime(Long.MAX_VALUE),
                 outcome -> done.accept(outcome instanceof Outcome.Failed failed ? failed.failure() : null)));

@@ -15,7 +15,6 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.ClusterLevel;
-import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -25,10 +24,13 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Raises the {@link ClusterLevel} when a request needs formats that the cluster may not write yet. The leader asks all
- * members, including learners, which levels they can read. It writes the new level to a row only if all of them can
- * read it, and no operator forbids it. Meanwhile no node can join. From then on the row decides, and no member is asked
- * again. Thread-safe.
+ * Raises the {@link ClusterLevel} on the leader of the root. The leader asks all members, including learners, which
+ * levels they can read, and writes the row only if none of them objects. Meanwhile no node can join. From then on the
+ * row decides, and no member is asked again.
+ *
+ * <p>A silent member does not prevent the {@linkplain ClusterLevel#BASE base level}, since a majority must be able to
+ * open its stores. If that member is too old, it stops at the row. For a higher level, every member must answer.
+ * Thread-safe.
  */
 public final class LevelRaising {
 
@@ -41,13 +43,16 @@ public final class LevelRaising {
     /** Pause before another attempt while a node is joining or the level is being raised. */
     private static final long PAUSE_MILLIS = 100;
 
+    /** A member that takes longer to answer counts as silent. */
+    private static final long MEMBERS_MILLIS = 3000;
+
     private final Peers peers;
     private final RaftTransport transport;
     private final KnownMembers known;
     private final JoinAdmission admission;
     private final LevelRequests requests;
     private final IntSupplier level;
-    private final int highest;
+    private final IntSupplier allowed;
     private final Row row;
 
     /** Writes the row on the leader. The callback receives null once the row is committed, or why it is not. */
@@ -59,6 +64,7 @@ public final class LevelRaising {
     /**
      * @param level the level of the cluster, as far as this node has applied its log
      * @param highest the highest level that this node can read and allows
+     * @param allowed returns that level, or a lower one while something else holds the cluster back
      * @param leader returns the name of the leader, or null if it is unknown
      */
     public LevelRaising(
@@ -68,6 +74,7 @@ public final class LevelRaising {
             JoinAdmission admission,
             IntSupplier level,
             int highest,
+            IntSupplier allowed,
             Supplier<@Nullable String> leader,
             Row row) {
         this.peers = peers;
@@ -75,7 +82,7 @@ public final class LevelRaising {
         this.known = known;
         this.admission = admission;
         this.level = level;
-        this.highest = highest;
+        this.allowed = allowed;
         this.row = row;
         this.requests = new LevelRequests(
                 peers,
@@ -97,43 +104,30 @@ public final class LevelRaising {
         requests.adopt(ofShard);
     }
 
-    /** Finds out whether the cluster has a level or could get it, and changes nothing. Any member may call this. */
-    public void check(int wanted, Consumer<@Nullable StoreException> callback) {
-        if (wanted <= level.getAsInt()) {
-            callback.accept(null);
-        } else if (wanted > highest) {
-            callback.accept(forbidden(wanted, "node '" + peers.node() + "'", highest));
-        } else {
-            peers.run(LevelRequests.TENANT, () -> askMembers(wanted), callback);
-        }
-    }
-
-    /** Returns the error for a level that some nodes cannot read. */
-    public static StoreException refusal(int wanted, String nodes) {
+    /** Returns the error for a level that a node cannot read. */
+    static StoreException tooOld(int wanted, String node) {
         return new StoreException(
-                Kind.UNSUPPORTED_VERSION,
-                "the request needs level " + wanted + " of the cluster, but " + nodes
-                        + " cannot read it; nothing was written. Upgrade all nodes first");
+                Kind.UNSUPPORTED_VERSION, "node '" + node + "' cannot read level " + wanted + ". Upgrade it");
     }
 
-    private static String named(Collection<String> nodes) {
-        return "node '" + String.join("', '", nodes) + "'";
-    }
-
-    /**
-     * Returns the error for a level that the operator of a node forbids. Its kind tells clients that another attempt is
-     * of no use.
-     */
-    public static StoreException forbidden(int wanted, String node, int maxLevel) {
+    /** Returns the error for a level that the operator of a node forbids. */
+    static StoreException forbidden(String node, int maxLevel) {
         return new StoreException(
                 Kind.INVALID_ARGUMENT,
-                "the request needs level " + wanted + ", but " + node + " runs with --max-level " + maxLevel
-                        + "; nothing was written. Restart it without the option when you no longer need a way back to version "
-                        + ClusterLevel.oldestVersion(maxLevel));
+                "node '" + node + "' runs with --max-level " + maxLevel + ". Restart it without the option");
+    }
+
+    /** Returns why a member prevents a level, or null. */
+    static @Nullable StoreException objection(int wanted, String node, PeerStatus status) {
+        if (status.level() >= wanted) {
+            return null;
+        }
+        return status.limitsLevel() ? forbidden(node, status.level()) : tooOld(wanted, node);
     }
 
     /** Holds back joins before it returns, so that a founder has its level before the first node joins. */
-    private void raise(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
+    private void raise(int asked, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
+        int wanted = Math.max(asked, ClusterLevel.BASE); // A node of 0.6.0 may ask for less.
         Deadline deadline = peers.in(timeoutMillis);
         if (admission.pause()) {
             writeAfter(() -> askMembers(wanted), wanted, callback);
@@ -176,37 +170,30 @@ public final class LevelRaising {
                 Kind.OVERLOADED, "a node is joining, or the level is being raised already; nothing was written");
     }
 
-    /** Throws unless all members can read a level. */
+    /** Throws unless the members agree to a level. */
     private void askMembers(int wanted) {
         Set<String> members = new TreeSet<>(known.members().voters());
         members.addAll(known.members().learners());
         Set<String> absent =
                 new TreeSet<>(members.stream().map(MessageIds::node).toList());
-        Set<String> old = new TreeSet<>();
-        if (absent.remove(peers.node()) && highest < wanted) {
-            old.add(peers.node());
+        if (absent.remove(peers.node()) && allowed.getAsInt() < wanted) {
+            throw tooOld(wanted, peers.node());
         }
-        peers.all(List.copyOf(absent), 0, STATUS, Empty.EMPTY, peers.in(LevelRequests.ASK_MILLIS))
+        peers.all(List.copyOf(absent), 0, STATUS, Empty.EMPTY, peers.in(MEMBERS_MILLIS))
                 .values()
                 .forEach((node, status) -> {
-                    if (status.level() < wanted && status.limitsLevel()) {
-                        throw forbidden(wanted, "node '" + node + "'", status.level());
-                    } else if (status.level() < wanted) {
-                        old.add(node);
-                        absent.remove(node);
+                    StoreException objection = objection(wanted, node, status);
+                    if (objection != null) {
+                        throw objection;
                     } else if (members.contains(status.member())) { // A node with a new disk is another member.
                         absent.remove(node);
                     }
                 });
-        if (!absent.isEmpty()) {
+        if (!absent.isEmpty() && wanted > ClusterLevel.BASE) {
             throw new StoreException(
                     Kind.UNSUPPORTED_VERSION,
-                    "the request needs level " + wanted + " of the cluster, but "
-                            + (old.isEmpty() ? "" : named(old) + " cannot read it, and ") + named(absent)
-                            + " did not answer as a member; nothing was written. "
-                            + (old.isEmpty() ? "" : "Upgrade all nodes first. ") + AbsentMembers.remedy(absent));
-        } else if (!old.isEmpty()) {
-            throw refusal(wanted, named(old));
+                    "node '" + String.join("', '", absent) + "' must agree to level " + wanted
+                            + ", but did not answer as a member. " + AbsentMembers.remedy(absent));
         }
     }
 }

@@ -23,7 +23,7 @@ public final class LevelRequests {
     /** Asks for a level. {@code ofShard} says that a shard has it already. */
     public record Request(int level, boolean ofShard) {}
 
-    /** A failure of the leader is an answer here, since a leader of the first version gives no answer at all. */
+    /** A failure of the leader is an answer here. */
     public static final Rpc<Request, Outcome> CALL = Rpc.of(
             MessageIds.LEVEL,
             Codec.ofFields(
@@ -33,7 +33,7 @@ public final class LevelRequests {
 
     static final long ASK_MILLIS = 5000;
 
-    /** Clients can cause many requests, which must leave room for the node's own calls. */
+    /** Writes across shards can cause many requests, which must leave room for the node's own calls. */
     static final Tenant TENANT = Tenant.user("(levels)");
 
     private final Peers peers;
@@ -79,13 +79,13 @@ public final class LevelRequests {
                                 : new Outcome.Failed(Tasks.reason(failure)))));
     }
 
-    /** Ensures that the group has a level; see {@code Replica.requireLevel}. */
+    /** Ensures that the group has a level; the callback receives null then, or why it has not. */
     public void require(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
         String leads = leader.get();
         if (wanted <= level.getAsInt()) {
             callback.accept(null);
         } else if (wanted > highest && wanted <= ClusterLevel.HIGHEST) {
-            callback.accept(LevelRaising.forbidden(wanted, "node '" + peers.node() + "'", highest));
+            callback.accept(LevelRaising.forbidden(peers.node(), highest));
         } else if (leads == null) {
             callback.accept(new StoreException(Kind.NO_LEADER, "no leader is known; nothing was written"));
         } else if (leads.equals(peers.node())) {
@@ -94,14 +94,14 @@ public final class LevelRequests {
             var _ = peers.send(leads, shard, CALL, new Request(wanted, false), TENANT, peers.in(timeoutMillis))
                     .whenComplete((outcome, silence) -> callback.accept(
                             silence != null
-                                    ? unanswered(wanted, leads, Tasks.reason(silence))
+                                    ? unanswered(leads, Tasks.reason(silence))
                                     : outcome instanceof Outcome.Failed failed ? failed.failure() : null));
         }
     }
 
-    private static StoreException unanswered(int wanted, String leader, StoreException why) {
+    private static StoreException unanswered(String leader, StoreException why) {
         return why.outcomeUnknown()
-                ? LevelRaising.refusal(wanted, "node '" + leader + "' (" + why.getMessage() + ") did not answer, or")
+                ? new StoreException(Kind.NO_LEADER, "node '" + leader + "' did not answer: " + why.getMessage(), why)
                 : why;
     }
 

@@ -57,7 +57,7 @@ public final class ValueLimitRaising {
         this.replica = replica;
     }
 
-    /** Waits until the cluster allows a value, or throws why it does not. The cluster must have the row's level. */
+    /** Waits until the cluster allows a value, or throws why it does not. */
     public void require(int bytes) {
         if (bytes <= ValueLimitRow.read(root.state())) {
             return;

@@ -4,15 +4,15 @@
  * <p>Read in this order:
  *
  * <ol>
+ *   <li>{@link dev.varve.replication.levels.LevelRise} runs on every node, and requests the level that all members
+ *       can read.
  *   <li>{@link dev.varve.replication.levels.LevelRequests} brings a request for a level to the leader of the root or of
  *       a shard.
  *   <li>{@link dev.varve.replication.levels.LevelRaising} runs on the leader of the root. It asks all members, and
  *       writes the row.
- *   <li>{@link dev.varve.replication.levels.ExpiryLevel} requests the level that keys with a deadline need.
  * </ol>
  *
- * <p>In the package {@code node}, {@code CommandLevel} holds commands back until the level is there, and
- * {@code HostedReplica} copies it from the root to a shard.
+ * <p>In the package {@code node}, {@code HostedReplica} copies the level from the root to a shard.
  */
 @NullMarked
 package dev.varve.replication.levels;

@@ -70,7 +70,7 @@ public record ClusterView(
      * @param appliedIndex the last log entry that it has applied
      * @param lag the number of committed entries that it has not applied, as far as the observer knows
      * @param trouble why it is unreachable, or what keeps it from taking its full part; or empty
-     * @param build the version of Varve that it runs; empty if it does not report one, like the first version
+     * @param build the version of Varve that it runs; empty if it does not report one
      * @param maxLevel the level to which its operator limits the cluster; null if there is no such limit
      * @param certificates its certificates, as it last reported them
      */

@@ -4,7 +4,6 @@ import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.OwnedThread;
 import java.util.List;
 import java.util.OptionalLong;
@@ -66,7 +65,7 @@ public final class LeaderTime {
      * @param then run once the time is set, perhaps at once; never if the term ends before
      */
     public void begin(long term, Runnable then) {
-        if (setInTerm == term || state.clusterLevel() < ClusterLevel.USERS) {
+        if (setInTerm == term) {
             then.run();
         } else {
             jump(term, ClusterTime::jump, then, () -> {});

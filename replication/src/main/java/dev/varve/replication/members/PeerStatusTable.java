@@ -70,7 +70,7 @@ public final class PeerStatusTable {
      * @param full true if its disk is so full that it refuses puts
      * @param activity what else occupies the node, in words; empty if nothing
      * @param syncMicros the 99th percentile of the recent fsync times of its log; 0 if unknown
-     * @param level the highest {@link ClusterLevel} that it can read and allows
+     * @param level the highest {@link ClusterLevel} that it can read and allows, and that its archivers can read
      * @param logRoom how many more bytes of log its disk can take, or {@link #UNKNOWN}
      * @param lastIndex the last entry of its log, or {@link #UNKNOWN}
      * @param clockMicros its wall clock less its {@linkplain ClockLag lag} at the time of the report, in microseconds
@@ -330,12 +330,9 @@ public final class PeerStatusTable {
         return status == null ? OptionalInt.empty() : OptionalInt.of(status.newestMessage());
     }
 
-    /** Returns whether all other members can be reached, and have reported that they can read and allow a level. */
-    public boolean allRead(List<String> members, int level) {
-        List<PeerStatus> able = others(members).values().stream()
-                .filter(status -> status.level() >= level)
-                .toList();
-        return able.size() == members.size() - 1;
+    /** Returns the status of those other members that can be reached, by node name. */
+    public Map<String, PeerStatus> reachable(List<String> members) {
+        return others(members);
     }
 
     /** Returns another node that reports that it leads and can be reached; null if there is none. */

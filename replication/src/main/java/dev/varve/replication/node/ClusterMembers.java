@@ -1,11 +1,10 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.levels.ExpiryLevel;
 import dev.varve.replication.levels.LevelRaising;
+import dev.varve.replication.levels.LevelRise;
 import dev.varve.replication.levels.ValueLimitRaising;
 import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.ClusterOptions;
@@ -49,8 +48,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClusterMembers {
 
-    /** A founder waits at most this long until its new cluster has the highest level. */
-    private static final long FOUNDING_MILLIS = 1000;
+    /** The pause of a leader whose cluster could not rise to the base level. */
+    private static final long RISE_AGAIN_MILLIS = 200;
 
     private static final long CATCH_UP_CHECK_MILLIS = 500;
 
@@ -73,7 +72,7 @@ final class ClusterMembers {
     private final LevelRaising levels;
     private final ValueLimitRaising valueLimit;
     private final LeaderTime time;
-    private final ExpiryLevel expiryLevel;
+    private final LevelRise rise;
     private final InitialCatchUp initialCatchUp;
     private final Supplier<String> http;
 
@@ -149,10 +148,11 @@ final class ClusterMembers {
                 admission,
                 store.state()::clusterLevel,
                 options.profile().maxLevel(),
+                host::allowedLevel,
                 peers::leader,
                 this::raise);
         this.valueLimit = new ValueLimitRaising(store, host.peers(), known, admission, replica);
-        this.expiryLevel = new ExpiryLevel(replica, known, statuses, levels, options.profile(), blocking);
+        this.rise = new LevelRise(known, statuses, levels, store.state()::clusterLevel, host::allowedLevel);
     }
 
     /**
@@ -160,8 +160,8 @@ final class ClusterMembers {
      *
      * @param outdated see {@link JoinRequester#start}
      */
-    void start(OverdueKeys overdue, Runnable outdated) {
-        expiryLevel.start(transport, overdue);
+    void start(Runnable outdated) {
+        rise.start(transport);
         addresses.start();
         joining.start(outdated);
         statuses.start();
@@ -218,7 +218,7 @@ final class ClusterMembers {
         membership.setVote(node, votes, callback);
     }
 
-    /** Raises the level of the cluster if needed; see {@link Replica#requireLevel}. */
+    /** Raises the level of the cluster if needed; see {@link ShardReplica#requireLevel}. */
     void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         levels.require(level, TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos()), callback);
     }
@@ -230,11 +230,6 @@ final class ClusterMembers {
     /** See {@link LevelRaising#adopt}. */
     void adoptLevel(int ofShard) {
         levels.adopt(ofShard);
-    }
-
-    /** See {@link LevelRaising#check}. */
-    void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
-        levels.check(level, callback);
     }
 
     private void raise(int level, Consumer<@Nullable StoreException> callback) {
@@ -254,18 +249,40 @@ final class ClusterMembers {
     }
 
     /**
-     * Called when this node leads in a term. A node that has just founded its cluster raises the level to the highest
-     * one that it allows.
+     * Called when this node leads in a term. Below the base level it first raises the cluster, which may be a new one.
+     * It hands over while a member prevents that.
      *
      * @param then run when it may accept writes; not run if the term ends before
      */
     void leading(long term, Runnable then) {
         initialCatchUp.leading();
-        if (store.state().log().lastIndex() == 1) { // The entry that names the founder.
-            levels.require(options.profile().maxLevel(), FOUNDING_MILLIS, failure -> time.begin(term, then));
-        } else {
+        if (store.state().clusterLevel() >= ClusterLevel.BASE) {
             time.begin(term, then);
+            return;
         }
+        rise.request(failure -> {
+            if (failure == null) {
+                time.begin(term, then);
+                return;
+            }
+            transport.scheduleOnWorker(() -> riseAgain(term, then), RISE_AGAIN_MILLIS);
+        });
+    }
+
+    private void riseAgain(long term, Runnable then) {
+        if (replica.leadingTerm() != term) {
+            return;
+        }
+        String obstacle = rise.obstacle();
+        if (obstacle != null) {
+            peers.leaderTransfer().toUnhindered(obstacle);
+        }
+        leading(term, then);
+    }
+
+    /** Returns why this node should not lead, or empty. */
+    String hindrance() {
+        return rise.obstacle() == null ? "" : "waits for level " + ClusterLevel.BASE;
     }
 
     /** Returns why requests should go to another node; null if this node is ready. */
@@ -287,8 +304,12 @@ final class ClusterMembers {
             String delay = joining.delay();
             return "the node waits to be taken into the cluster" + (delay == null ? "" : ": " + delay);
         }
+        String obstacle = rise.obstacle();
+        if (obstacle != null) {
+            return obstacle;
+        }
         if (replica.leader() == null) {
-            if (shardHasLeader.getAsBoolean()) {
+            if (shardHasLeader.getAsBoolean() && rise.unready() == null) {
                 return null;
             }
             Map<String, String> gone = statuses.unreachable(known.members());
@@ -301,17 +322,19 @@ final class ClusterMembers {
                                     .collect(Collectors.joining(", "));
         }
         List<String> full = space.full(replica.leadingTerm() != 0);
-        return full.isEmpty()
-                ? checkCatchUp()
-                : "puts are refused, because the disks of too many nodes are full: " + String.join(", ", full)
-                        + ". Deletes go on; free some space there";
+        if (!full.isEmpty()) {
+            return "puts are refused, because the disks of too many nodes are full: " + String.join(", ", full)
+                    + ". Deletes go on; free some space there";
+        }
+        String lag = checkCatchUp();
+        return lag == null ? rise.unready() : lag;
     }
 
     /** See {@link ServedStore#isCatchingUp}. */
     boolean isCatchingUp(BooleanSupplier shardHasLeader) {
         if (replica.failure() != null || joining.refusal() != null || replica.waitsForSpace()) {
             return false;
-        } else if (fetcher.progress() != null) {
+        } else if (fetcher.progress() != null || store.state().clusterLevel() < ClusterLevel.BASE) {
             return true;
         }
         return checkCatchUp() != null && (replica.leader() != null || !shardHasLeader.getAsBoolean());
@@ -372,6 +395,6 @@ final class ClusterMembers {
         joining.close();
         addresses.close();
         time.close();
-        expiryLevel.close();
+        rise.close();
     }
 }

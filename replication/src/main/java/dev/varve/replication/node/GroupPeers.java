@@ -18,6 +18,7 @@ import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.IntSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +36,7 @@ final class GroupPeers {
     private final ReplicaNode replica;
     private final StateFetcher fetcher;
     private final ReplicatedStore.Role role;
+    private final IntSupplier allowedLevel;
     private final boolean isRoot;
     private final SyncLatency syncs;
     private final KnownMembers known;
@@ -49,12 +51,14 @@ final class GroupPeers {
             RaftTransport transport,
             ReplicaNode replica,
             StateFetcher fetcher,
-            ReplicatedStore.Role role) {
+            ReplicatedStore.Role role,
+            IntSupplier allowedLevel) {
         this.options = node.options();
         this.store = store;
         this.replica = replica;
         this.fetcher = fetcher;
         this.role = role;
+        this.allowedLevel = allowedLevel;
         this.isRoot = transport.shard() == 0;
         Ticker ticker = node.environment().ticker();
         this.syncs = new SyncLatency(ticker);
@@ -192,7 +196,7 @@ final class GroupPeers {
                 store.needsSpace(),
                 progress == null ? role.hindrance().get() : progress.toString(),
                 syncs.p99Micros(),
-                options.profile().maxLevel(),
+                allowedLevel.getAsInt(),
                 LogSpace.reportedRoom(store),
                 lastIndex,
                 store.state().clockLag().targetMicros(),

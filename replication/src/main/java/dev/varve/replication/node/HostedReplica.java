@@ -8,7 +8,6 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardView;
-import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.levels.LevelRequests;
@@ -41,9 +40,6 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     private static final Logger logger = LoggerFactory.getLogger(HostedReplica.class);
     private static final long LOOK_MILLIS = 500;
 
-    /** How long commands that need a higher level wait for an answer of the root. */
-    private static final long ROOT_MILLIS = 2000;
-
     private final RootView root;
     private final ShardPlaces places;
     private final Ticker ticker;
@@ -54,6 +50,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     private final MergePages pages;
     private final int parent;
     private final AtomicBoolean looking = new AtomicBoolean();
+    private final AtomicBoolean following = new AtomicBoolean();
 
     /** The highest level that this replica has proposed, so that the row never falls. */
     @GuardedBy("levels")
@@ -103,13 +100,11 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 this::leader,
                 this::copyLevel,
                 this::copyLevel);
-        raft().takeLevelFrom(() -> root.replica().level());
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
         this.pages = new MergePages(this, host.peers(), host.timers(), catchUpRate());
         transport.handle(MergePages.PAGE.number(), MergePages.PAGE.handledBy(pages::answer));
         this.parent = parentOf(store.state());
         users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);
-        requests().holdBackBy(new CommandLevel((level, _, callback) -> copyForCommand(level, callback), this::level));
     }
 
     private static int parentOf(StateMachine state) {
@@ -136,6 +131,9 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     private static String lack(RootView root, ShardUsers users) {
         if (!root.hasTime()) {
             return "waits for the time of the root";
+        }
+        if (root.replica().level() < ClusterLevel.BASE) {
+            return "waits for the level of the root";
         }
         return users.areKnown() ? "" : "waits for the users of the root";
     }
@@ -195,6 +193,9 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
             users.look();
             time.look();
             returnLevel();
+            if (requests().decides()) {
+                followLevel();
+            }
             if (leadingTerm() != 0 && !mayDecide()) {
                 peers().leaderTransfer().toUnhindered("this node " + lack(root, users));
             }
@@ -213,6 +214,21 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         hadLeader = true;
         others().forEach(statuses()::ask); // The leader soon needs to know the space on their disks.
         time.begin(term, then);
+    }
+
+    @Override
+    void beforeCommands() {
+        following.set(false); // The row of an earlier term may still wait for its outcome.
+        followLevel();
+    }
+
+    /** Copies the level of the root if that is higher. Called on the leader, and repeated after a failure. */
+    private void followLevel() {
+        RootReplica source = root.replica();
+        int level = source.level();
+        if (level > level() && !isRetired() && following.compareAndSet(false, true)) {
+            writeLevel(level, source, _ -> following.set(false));
+        }
     }
 
     /**
@@ -277,34 +293,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         }
     }
 
-    private void copyForCommand(int level, Consumer<@Nullable StoreException> callback) {
-        if (requests().decides()) {
-            copyLevel(level, ROOT_MILLIS, failure -> callback.accept(failure == null ? null : ofCommand(failure)));
-        } else {
-            callback.accept(LeaderSequencer.notLeading());
-        }
-    }
-
-    /**
-     * Returns the failure of a command whose level was not copied. While this node leads, the router must not repeat
-     * the command, since a later one of the same key is taken.
-     */
-    private StoreException ofCommand(StoreException failure) {
-        if (!requests().decides()) {
-            return LeaderSequencer.notLeading();
-        }
-        return switch (failure.kind()) {
-            case NO_LEADER, OUTCOME_UNKNOWN, CLOSED ->
-                new StoreException(
-                        StoreException.Kind.OVERLOADED,
-                        "shard " + shard() + " could not copy the level from the root (" + failure.getMessage()
-                                + "), so the command was not run. Try again",
-                        failure);
-            default -> failure;
-        };
-    }
-
-    /** Asks the root to raise the level, and copies its row. Called on the leader of the shard. */
+    /** Copies a level that another shard has, although this node's root may lag. Called on the leader of the shard. */
     private void copyLevel(int level, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
         RootReplica source = root.replica();
         long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
@@ -344,7 +333,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     /** A recovered root may have lost its level. One that merely lags on this node gets an answer without a write. */
     private void returnLevel() {
-        if (level() >= ClusterLevel.VERSION_0_5
+        if (level() >= ClusterLevel.BASE
                 && root.hasTime()
                 && level() > root.replica().level()) {
             root.replica().members().adoptLevel(level());

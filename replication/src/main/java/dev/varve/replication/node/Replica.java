@@ -66,30 +66,13 @@ public interface Replica {
      */
     void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback);
 
-    /** Returns the level of the data, as far as this node has applied its log. */
+    /**
+     * Returns the {@link dev.varve.storage.format.ClusterLevel} whose formats may be written, as far as this node has
+     * applied its log. It rises by itself.
+     */
     default int level() {
         return store().state().clusterLevel();
     }
-
-    /** Returns the highest {@linkplain Command#level level of a command} that does not raise the level of the data. */
-    default int freeLevel() {
-        return level();
-    }
-
-    /** Returns the level that the data have after any next write. A new store gets its level with its first one. */
-    default int levelDue() {
-        return level();
-    }
-
-    /**
-     * Ensures that the cluster may write the formats of a level. Call it before submitting a command that needs them.
-     * Never blocks.
-     *
-     * @param level a {@link dev.varve.storage.format.ClusterLevel}
-     * @param callback receives null once the cluster has this level or a higher one, or why it does not: some node
-     *     cannot read the level, or does not answer; must not block
-     */
-    void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback);
 
     /**
      * Returns the time of this node now, in microseconds since 1970, with which deadlines are compared. It is cluster

@@ -50,7 +50,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
@@ -78,9 +77,6 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     /** Entries that are not applied or not durable may take this part of a small memory budget. */
     private static final int LOG_MEMORY_DIVISOR = 8;
 
-    /** The time in which the other nodes must say that they can read the level of a large write. */
-    private static final long RAISE_NANOS = TimeUnit.SECONDS.toNanos(2);
-
     private final NodeParts node;
     private final ReplicaListeners listeners;
     private final ReplicaLoop<?> loop;
@@ -99,7 +95,6 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private final GroupPeers peers;
     private final GroupRequests requests;
     private final ShardView shardView;
-    private final CommandLevel commandLevel;
     private final SharedSnapshots snapshots;
     private final ReplicaRepair repair;
 
@@ -172,8 +167,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 () -> 2L * store.state().log().space().segmentBytes(),
                 node.fetchedBytes(),
                 loop::fetched);
-        this.peers = new GroupPeers(node, store, transport, raft, fetcher, role);
-        this.commandLevel = new CommandLevel(this::requireLevel, store.state()::clusterLevel);
+        this.peers = new GroupPeers(node, store, transport, raft, fetcher, role, host::allowedLevel);
         this.requests = new GroupRequests(
                 store,
                 raft,
@@ -190,8 +184,6 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 options.profile().decoder(),
                 coldReads);
         requests.onRangeDelete(options.profile().observer()::deleted);
-        requests.raiseLevelBy(
-                (level, callback) -> requireLevel(level, environment.ticker().nanos() + RAISE_NANOS, callback));
         requests.allowValuesBy(bytes -> host.valueLimit().require(bytes));
         this.applied = new AppliedQuestions(host.peers(), transport, peers::others);
         applied.answer(revisions::await);
@@ -240,6 +232,9 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
      * @param then to be run when it may accept writes; not if the term ends before
      */
     abstract void leading(long term, Runnable then);
+
+    /** Called in each term when the sequencer runs, but takes no commands of clients yet. Must not block. */
+    void beforeCommands() {}
 
     /** Stops the tasks of the subclass. */
     void closeRole() {}
@@ -309,7 +304,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
             ReplicatedStore.this.leading(newTerm, () -> {
                 synchronized (this) {
                     if (term == newTerm && begins == begin) {
-                        requests.leading(newTerm);
+                        requests.leading(newTerm, ReplicatedStore.this::beforeCommands);
                     }
                 }
             });
@@ -638,11 +633,8 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
         if (retirement != null) {
             refuses(refusal -> callback.accept(new Outcome.Failed(refusal)));
-        } else if (commandLevel.isReached(command)) {
-            requests.submit(command, deadlineNanos, callback);
         } else {
-            commandLevel.await(
-                    command, deadlineNanos, callback, () -> requests.submit(command, deadlineNanos, callback));
+            requests.submit(command, deadlineNanos, callback);
         }
     }
 

@@ -55,11 +55,6 @@ public final class RootMembers {
         run(members -> members.setVote(name, votes, callback), callback);
     }
 
-    /** Finds out whether the cluster has a level or could get it, and changes nothing. The callback gets null if so. */
-    public void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
-        run(members -> members.checkLevel(level, callback), callback);
-    }
-
     private void run(Consumer<ClusterMembers> operation, Consumer<@Nullable StoreException> callback) {
         RootReplica replica = root.get();
         if (replica == null) {

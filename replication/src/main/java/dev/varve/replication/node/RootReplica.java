@@ -1,6 +1,10 @@
 package dev.varve.replication.node;
 
+import static java.util.Objects.requireNonNull;
+
+import dev.varve.commands.Consistency;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeObserver;
 import dev.varve.replication.members.PeerAddressBook;
@@ -9,9 +13,12 @@ import dev.varve.replication.users.ClusterUsers;
 import dev.varve.replication.users.ServedUsers;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RaftConfiguration;
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -22,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * users, the level and the time of the cluster. Thread-safe.
  */
 final class RootReplica extends ReplicatedStore {
+
+    /** Interval of the checks whether a read may go on, while the level is too low. */
+    private static final long LEVEL_MILLIS = 20;
 
     private final ClusterMembers members;
     private final ClusterUsers users;
@@ -43,15 +53,27 @@ final class RootReplica extends ReplicatedStore {
             PeerAddressBook book,
             Supplier<String> http)
             throws IOException {
-        super(node, host, loop, store, transport, new Role(() -> known, store::revision, http, () -> ""));
+        AtomicReference<Supplier<String>> hindrance = new AtomicReference<>(() -> ""); // Peers may ask at once.
+        super(
+                node,
+                host,
+                loop,
+                store,
+                transport,
+                new Role(
+                        () -> known,
+                        store::revision,
+                        http,
+                        () -> requireNonNull(hindrance.get()).get()));
         this.members = new ClusterMembers(node, store, transport, book, raft(), fetcher(), peers(), known, host, http);
+        hindrance.set(members::hindrance);
         this.users = new ClusterUsers(
                 raft(), known, requests(), transport, host.peers(), peers()::others, host::awaitShards);
     }
 
     @Override
     void startRole() {
-        members.start(overdue(), this::giveUp);
+        members.start(this::giveUp);
     }
 
     /** Lets the node fetch the root again, as a new member. It keeps its replicas of shards. Never blocks. */
@@ -88,6 +110,24 @@ final class RootReplica extends ReplicatedStore {
     @Override
     void closeRole() {
         members.close();
+    }
+
+    @Override
+    public boolean isCurrent(Consistency consistency) {
+        return level() >= ClusterLevel.BASE && super.isCurrent(consistency);
+    }
+
+    /** Reads wait for the base level, as writes do. A new member has it as soon as it has applied the log. */
+    @Override
+    public void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        long leftNanos = deadlineNanos - node().environment().ticker().nanos();
+        if (level() >= ClusterLevel.BASE) {
+            super.awaitCurrent(consistency, deadlineNanos, callback);
+        } else if (isClosed() || leftNanos < TimeUnit.MILLISECONDS.toNanos(2 * LEVEL_MILLIS)) {
+            callback.accept(BaseLevel.refusal());
+        } else {
+            transport().scheduleOnWorker(() -> awaitCurrent(consistency, deadlineNanos, callback), LEVEL_MILLIS);
+        }
     }
 
     @Override

@@ -18,6 +18,7 @@ import dev.varve.replication.transport.Timers;
 import dev.varve.replication.users.UserSpread;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
@@ -36,6 +37,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
+import java.util.function.IntSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -84,6 +86,8 @@ public final class ShardHost {
 
     /** Whether the tasks of a sharded node run on the present port. Written under the monitor. */
     private volatile boolean sharded;
+
+    private volatile IntSupplier heldLevel = () -> ClusterLevel.HIGHEST;
 
     private volatile StartingReplicas starting = new StartingReplicas();
 
@@ -650,6 +654,16 @@ public final class ShardHost {
         } else {
             lacking.accept(List.of());
         }
+    }
+
+    /** Keeps the cluster from rising above a level, which the supplier returns without blocking. */
+    public void holdLevelAt(IntSupplier level) {
+        heldLevel = level;
+    }
+
+    /** Returns the highest level that this node can read and allows. */
+    int allowedLevel() {
+        return Math.min(node.options().profile().maxLevel(), heldLevel.getAsInt());
     }
 
     /** Returns why this node is not ready although its root is, or null. */

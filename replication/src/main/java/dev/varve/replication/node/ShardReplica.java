@@ -33,6 +33,13 @@ public interface ShardReplica extends Replica {
     long leadingTerm();
 
     /**
+     * Lets the group catch up with a level that another group has already. Never blocks.
+     *
+     * @param callback receives null once the group has this level or a higher one, or why it does not; must not block
+     */
+    void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback);
+
+    /**
      * Returns whether reads should go to this replica. They should not while it is being fetched, is no member, knows
      * no leader, lacks its users, or is about to be deleted.
      */

@@ -8,7 +8,6 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.collections.StoredCounts;
-import dev.varve.replication.levels.LevelRaising;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.reconfiguration.MemberChange;
@@ -37,7 +36,6 @@ public final class StandaloneStore implements ServedStore, Replica {
     private final Environment environment;
     private final LocalSequencer sequencer;
     private final LocalUsers users;
-    private final CommandLevel commandLevel;
     private final ScanCursors cursors;
     private volatile @Nullable String leader;
 
@@ -51,18 +49,15 @@ public final class StandaloneStore implements ServedStore, Replica {
         this(store, node, NodeProfile.DEFAULT, coldReads);
     }
 
-    /** @param profile the limit of the level, and the certificates of the ports */
+    /** @param profile the limits for values, and the certificates of the ports */
     public StandaloneStore(Store store, String node, NodeProfile profile, Executor coldReads) {
         this.store = store;
         this.profile = profile;
         this.environment = store.state().environment();
         this.node = node;
         profile.defineLimits(store);
-        this.sequencer = new LocalSequencer(store, coldReads, profile.maxLevel());
+        this.sequencer = new LocalSequencer(store, coldReads);
         sequencer.sequencer().onRangeDelete(profile.observer()::deleted);
-        sequencer.sequencer().raiseLevelBy((level, callback) -> requireLevel(level, 0, callback));
-        this.commandLevel =
-                new CommandLevel(this::requireLevel, () -> store.state().clusterLevel());
         this.users = new LocalUsers(sequencer);
         this.cursors =
                 new ScanCursors(node, environment, (giver, user, cursor, deadline, callback) -> callback.accept(null));
@@ -90,33 +85,13 @@ public final class StandaloneStore implements ServedStore, Replica {
 
     @Override
     public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
-        int level = command.level();
-        if (level > profile.maxLevel() && level > store.state().clusterLevel()) {
-            callback.accept(new Outcome.Failed(forbidden(level)));
-        } else if (level >= ClusterLevel.REDIS && !commandLevel.isReached(command)) {
-            // Frames show the lower levels themselves, but keys of other Redis databases look like any key.
-            commandLevel.await(
-                    command,
-                    deadlineNanos,
-                    callback,
-                    () -> sequencer.submit(command, durability, deadlineNanos, callback));
-        } else {
-            sequencer.submit(command, durability, deadlineNanos, callback);
-        }
+        sequencer.submit(command, durability, deadlineNanos, callback);
     }
 
+    /** The next write brings the row with it. */
     @Override
-    public int freeLevel() {
-        return Math.max(level(), Math.min(profile.maxLevel(), ClusterLevel.TRANSACTIONS));
-    }
-
-    @Override
-    public int levelDue() {
-        return Math.max(level(), sequencer.levelDue());
-    }
-
-    private StoreException forbidden(int level) {
-        return LevelRaising.forbidden(level, "the server", profile.maxLevel());
+    public int level() {
+        return store.writer().level();
     }
 
     @Override
@@ -154,19 +129,6 @@ public final class StandaloneStore implements ServedStore, Replica {
         callback.accept(new StoreException(
                 StoreException.Kind.INVALID_ARGUMENT,
                 "the store belongs to no cluster; start the server with --raft and --peers"));
-    }
-
-    @Override
-    public void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        if (level <= store.state().clusterLevel()) {
-            callback.accept(null);
-        } else if (level > ClusterLevel.HIGHEST) {
-            callback.accept(LevelRaising.refusal(level, "this server"));
-        } else if (level > profile.maxLevel()) {
-            callback.accept(forbidden(level));
-        } else {
-            sequencer.raise(level, callback);
-        }
     }
 
     @Override
@@ -248,6 +210,7 @@ public final class StandaloneStore implements ServedStore, Replica {
         String self = leader;
         String http = self == null ? null : self.substring(node.length() + 1);
         long revision = store.revision();
+        int maxLevel = store.options().maxLevel();
         return new ClusterView(
                 null,
                 node,
@@ -266,7 +229,7 @@ public final class StandaloneStore implements ServedStore, Replica {
                         0,
                         "",
                         ClusterView.BUILD,
-                        profile.limitsLevel() ? profile.maxLevel() : null,
+                        maxLevel < ClusterLevel.HIGHEST ? maxLevel : null,
                         ClusterView.CertificateView.of(profile.certificates().get(), environment.wallMicros()))),
                 List.of(),
                 ClusterView.CatchUp.NONE);

@@ -51,9 +51,6 @@ final class RaftNode extends VotingNode {
     private final long heapBytes;
     private final ReadLease lease;
 
-    /** An older leader would answer a follower's request for a lease by JRaft's own lease, which is too long. */
-    private final BooleanSupplier leadersKnowLeases;
-
     /** Gets the sender and the term of each message with entries, and of each heartbeat. */
     private final ObjLongConsumer<String> onLeader;
 
@@ -68,7 +65,6 @@ final class RaftNode extends VotingNode {
             UnaryOperator<LogManager> replicatedLog,
             long heapBytes,
             ReadLease lease,
-            BooleanSupplier leadersKnowLeases,
             ObjLongConsumer<String> onLeader,
             ElectionHaste haste,
             ReplicaOptions usual) {
@@ -78,7 +74,6 @@ final class RaftNode extends VotingNode {
         this.replicatedLog = replicatedLog;
         this.heapBytes = heapBytes;
         this.lease = lease;
-        this.leadersKnowLeases = leadersKnowLeases;
         this.onLeader = onLeader;
     }
 
@@ -168,8 +163,7 @@ final class RaftNode extends VotingNode {
                 done.run(new Status(RaftError.EAGAIN, "the voters are being changed"));
             } else if (leads && members.getConf().size() == 1 && hasOlderUncommittedEntries()) {
                 done.run(new Status(RaftError.EAGAIN, "the new leader has not committed an entry yet"));
-            } else if (request.getReadOnlyOptions() == ReadOnlyType.READ_ONLY_LEASE_BASED
-                    && (leads ? hasLease() : leadersKnowLeases.getAsBoolean())) {
+            } else if (request.getReadOnlyOptions() == ReadOnlyType.READ_ONLY_LEASE_BASED && (!leads || hasLease())) {
                 super.handleReadIndexRequest(request, done);
             } else {
                 ReadIndexRequest round = request.toBuilder()

@@ -27,7 +27,6 @@ import dev.varve.replication.transport.Shortcut;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
@@ -50,7 +49,6 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -138,9 +136,6 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** True from such a request until another node leads, or this one has led. The election may take several terms. */
     private volatile boolean takesOver;
-
-    /** See {@link #takeLevelFrom}. */
-    private volatile IntSupplier rootLevel = () -> 0;
 
     /** Receives the events of a member, one call after the other. Must not block. */
     public interface Listener {
@@ -257,7 +252,6 @@ public final class ReplicaNode implements AutoCloseable {
                 log -> ReplicatedLog.of(log, storage::tryLoad, largeEntries, this::retryLater),
                 environment.heapBytes(),
                 lease,
-                () -> Math.max(state.clusterLevel(), rootLevel.getAsInt()) >= ClusterLevel.VERSION_0_5,
                 this::sawLeader,
                 haste,
                 options);
@@ -665,16 +659,6 @@ public final class ReplicaNode implements AutoCloseable {
     /** See {@link ReadIndex#await}. */
     public void readIndex(boolean lease, Consumer<@Nullable String> callback) {
         reads.await(lease, callback);
-    }
-
-    /**
-     * Lets the follower of a shard ask for the lease once the root has the level. The shard itself copies a level only
-     * when a command needs it.
-     *
-     * @param root returns the level of the root. It must not block
-     */
-    public void takeLevelFrom(IntSupplier root) {
-        rootLevel = root;
     }
 
     /** See {@link RaftNode#isCurrentByLease}. */

@@ -13,7 +13,6 @@ import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SplitMark;
@@ -141,10 +140,6 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         LogEntry entry = RaftEntries.writes(index, term, state.visibleRevision() + 1, data);
         listener.applies(entry);
         long position = storage.position(index);
-        int level = ClusterLevel.setIn(entry.payload());
-        if (level != 0) {
-            onceThereIsSpace(() -> state.noteLevel(level));
-        }
         if (SplitMark.isIn(entry.payload())) {
             onceThereIsSpace(() -> state.apply(entry, position));
         } else {
@@ -175,7 +170,7 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         }
     }
 
-    /** Returns whether a split or a new level waits for disk space. No entry is applied meanwhile. */
+    /** Returns whether a split waits for disk space. No entry is applied meanwhile. */
     boolean waitsForSpace() {
         return waitsForSpace;
     }

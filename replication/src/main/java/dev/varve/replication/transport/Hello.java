@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
  *     u8   length of the receiver's name, which follows
  *     u8   length of the sender's member id, which follows
  *     u8   length of the token, which follows
- *     u16  lowest protocol version that the sender speaks; the first version of Varve omits it, which means 1
- *     u16  highest protocol version that the sender speaks; likewise
+ *     u16  lowest protocol version that the sender speaks
+ *     u16  highest protocol version that the sender speaks
  *     u8   the {@link Lane} of a caller; omitted for that of the root
  * </pre>
  *
- * <p>The version at the start stays 1, because the first version of Varve refuses any other.
+ * <p>Version 0.1.0 omits the protocol versions. It does not check the level of its cluster, so its hello is refused.
  *
  * @param member distinguishes nodes of the same name: one that lost its disk, and its successor. Empty if that does not
  *     matter
@@ -49,7 +49,8 @@ record Hello(
     /** A range of protocol versions, both ends included. */
     record Spoken(int lowest, int highest) {
 
-        static final Spoken FIRST = new Spoken(1, 1);
+        /** Stands for a hello that names none. */
+        static final Spoken NONE = new Spoken(0, 0);
 
         boolean meets(Spoken other) {
             return lowest <= other.highest && other.lowest <= highest;
@@ -116,7 +117,7 @@ record Hello(
             ByteBuffer in = ByteBuffer.wrap(body);
             int version = u16(in);
             if (version != VERSION) {
-                return new Hello(version, "", "", "", "", ByteString.EMPTY, Spoken.FIRST, Lane.ROOT);
+                return new Hello(version, "", "", "", "", ByteString.EMPTY, Spoken.NONE, Lane.ROOT);
             }
             Hello hello = new Hello(
                     version,
@@ -135,7 +136,7 @@ record Hello(
     }
 
     private static Spoken spoken(ByteBuffer in) {
-        return in.hasRemaining() ? new Spoken(u16(in), u16(in)) : Spoken.FIRST;
+        return in.hasRemaining() ? new Spoken(u16(in), u16(in)) : Spoken.NONE;
     }
 
     private static int u16(ByteBuffer in) {
@@ -160,6 +161,9 @@ record Hello(
     /** Returns why the two sides have no protocol version in common, or null if they have one. */
     @Nullable
     String versionTrouble() {
+        if (version == VERSION && spoken.equals(Spoken.NONE)) {
+            return "node '" + from + "' runs version 0.1.0, which cannot be in a cluster with this one: upgrade it";
+        }
         return version == VERSION && spoken.meets(OWN)
                 ? null
                 : "one node speaks " + OWN + " of the protocol between nodes, the other "

@@ -7,6 +7,7 @@ import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.AppliedQuestions;
+import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.messages.UserCodec;
@@ -126,9 +127,12 @@ public final class ClusterUsers implements ServedUsers {
 
     private UserOutcome askLeader(UserCodec.Forwarded request, Deadline deadline) {
         // The message carries no deadline, but this node knows it.
-        Supplier<UserOutcome> attempt = () -> peers.node().equals(replica.leader())
-                ? Tasks.join(decide(request, deadline))
-                : peers.leaderOnce(0, CALL, request, deadline);
+        Supplier<UserOutcome> attempt = () -> {
+            BaseLevel.require(replica.state().clusterLevel());
+            return peers.node().equals(replica.leader())
+                    ? Tasks.join(decide(request, deadline))
+                    : peers.leaderOnce(0, CALL, request, deadline);
+        };
         return new Backoff(deadline).repeat(attempt, Backoff.after(Kind.NO_LEADER));
     }
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
-import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.StoredState;
@@ -49,8 +48,7 @@ class ForwardedCommandsTest {
     private final List<ReplicaNode.EntryCallback> proposed = new ArrayList<>();
     private final LeaderSequencer decisions = new LeaderSequencer(
             new WriteSequencer(
-                    new StoredState(
-                            store, new Users(store.state(), () -> 0, Runnable::run), OverdueKeys.ofMember(store)),
+                    new StoredState(store, new Users(store.state(), () -> 0, Runnable::run)),
                     (batch, note, durability, callback) -> store.writer().prepare(batch, durability, callback),
                     pool::add,
                     SequencerLimits.defaults()),
@@ -139,7 +137,7 @@ class ForwardedCommandsTest {
 
     @Test
     void aCommandWaitsBehindLongWorkOnlyWhileItsNodeRenewsIt() {
-        decisions.begin(1, () -> {});
+        decisions.begin(1, () -> {}, () -> {});
         forward(1, Commands.transact(100, new Work()));
         forward(2, Commands.put(KEY, new byte[1]));
         forward(3, Commands.put(KEY, new byte[1]));

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
-import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerLimits;
 import dev.varve.commands.StoredState;
 import dev.varve.commands.Write;
@@ -44,8 +43,7 @@ class LeaderSequencerTest {
     private final List<ReplicaNode.EntryCallback> proposed = new ArrayList<>();
     private final LeaderSequencer decisions = new LeaderSequencer(
             new WriteSequencer(
-                    new StoredState(
-                            store, new Users(store.state(), () -> 0, Runnable::run), OverdueKeys.ofMember(store)),
+                    new StoredState(store, new Users(store.state(), () -> 0, Runnable::run)),
                     (batch, note, durability, callback) -> store.writer().prepare(batch, durability, callback),
                     Runnable::run,
                     SequencerLimits.defaults()),
@@ -61,7 +59,7 @@ class LeaderSequencerTest {
 
     @BeforeEach
     void lead() {
-        decisions.begin(leadingTerm, () -> told.add("begun"));
+        decisions.begin(leadingTerm, () -> {}, () -> told.add("begun"));
     }
 
     @AfterEach
@@ -117,7 +115,7 @@ class LeaderSequencerTest {
         decide(Commands.put("k".getBytes(UTF_8), "v".getBytes(UTF_8)));
         decisions.end();
         deleteWhatIsNotThere();
-        decisions.begin(leadingTerm, () -> told.add("begun again"));
+        decisions.begin(leadingTerm, () -> {}, () -> told.add("begun again"));
         assertThat(decisions.isBegun()).isFalse();
 
         proposed.getFirst().applied(1);
@@ -127,10 +125,28 @@ class LeaderSequencerTest {
     }
 
     @Test
+    void theFirstCommandOfATermPrecedesThoseOfClients() {
+        Command put = Commands.put("k".getBytes(UTF_8), "v".getBytes(UTF_8));
+        decisions.end();
+        Runnable first = () -> {
+            decisions.decide(
+                    put,
+                    WriteSequencer.NO_DEADLINE,
+                    outcome -> told.add("client: " + outcome.getClass().getSimpleName()));
+            decide(put);
+        };
+
+        decisions.begin(++leadingTerm, first, () -> {});
+        proposed.getFirst().applied(1);
+
+        assertThat(told).containsExactly("begun", "client: Failed", "revision 1");
+    }
+
+    @Test
     void aTermThatHasEndedMeanwhileIsNotDecidedIn() {
         decide(Commands.put("k".getBytes(UTF_8), "v".getBytes(UTF_8)));
         decisions.end();
-        decisions.begin(leadingTerm, () -> told.add("begun again"));
+        decisions.begin(leadingTerm, () -> {}, () -> told.add("begun again"));
         decisions.end();
 
         proposed.getFirst().applied(1);

@@ -41,7 +41,15 @@ class LevelRaisingTest {
     private final KnownMembers known = new KnownMembers(node.store().nodeId());
     private final JoinAdmission admission = Outsider.admission(node.replica(), leader, known);
     private final LevelRaising raising = new LevelRaising(
-            Calls.of(leader), leader, known, admission, level::get, WANTED, () -> "a", (wanted, callback) -> {
+            Calls.of(leader),
+            leader,
+            known,
+            admission,
+            level::get,
+            WANTED,
+            () -> WANTED,
+            () -> "a",
+            (wanted, callback) -> {
                 assertThat(admission.pause()).as("a node may join now").isFalse();
                 level.set(wanted);
                 callback.accept(null);
@@ -106,22 +114,33 @@ class LevelRaisingTest {
         reads(voter, WANTED);
         reads(learner, WANTED - 1);
 
-        assertThat(require(raising, WANTED)).hasMessageContaining("but node 'c' cannot read it");
+        assertThat(require(raising, WANTED)).hasMessageContaining("node 'c' cannot read level 10. Upgrade it");
 
         assertThat(level).hasValue(0);
         assertThat(admission.pause()).as("nodes may join again").isTrue();
     }
 
     @Test
-    void aDeadMemberIsToBeStartedOrRemovedAndOnlyAnOldOneUpgraded() throws Exception {
+    void aSilentMemberPreventsOnlyALevelAboveTheBase() throws Exception {
         reads(voter, WANTED);
         learner.close();
-        assertThat(require(raising, WANTED))
-                .hasMessageContainingAll("node 'c' did not answer", "Start node 'c', or remove it")
-                .hasMessageNotContaining("Upgrade");
-        reads(voter, WANTED - 1);
-        assertThat(require(raising, WANTED))
-                .hasMessageContainingAll("node 'b' cannot read it", "Upgrade", "Start node 'c'");
+        assertThat(require(raising, WANTED)).hasMessageContainingAll("did not answer", "Start node 'c', or remove it");
+        assertThat(level).hasValue(0);
+
+        assertThat(require(raising, ClusterLevel.BASE)).isNull();
+        assertThat(level).hasValue(ClusterLevel.BASE);
+    }
+
+    /** Only a node of 0.6.0 asks for such a level. */
+    @Test
+    void aRequestForLessThanTheBaseLevelNeedsTheBaseLevel() throws Exception {
+        reads(voter, ClusterLevel.REDIS);
+        reads(learner, WANTED);
+        assertThat(require(raising, ClusterLevel.REDIS)).hasMessageContaining("node 'b' cannot read level 9");
+
+        reads(voter, WANTED);
+        assertThat(require(raising, ClusterLevel.REDIS)).isNull();
+        assertThat(level).hasValue(ClusterLevel.BASE);
     }
 
     @Test
@@ -139,18 +158,6 @@ class LevelRaisingTest {
     }
 
     @Test
-    void aLeaderOfTheFirstVersionCountsAsUnableToRaiseIt() throws Exception {
-        leader.handle(MessageIds.LEVEL, (_, _, reply) -> reply.fail("this node does not handle the message"));
-        LevelRequests.Raise never = (_, _, _) -> {};
-        CompletableFuture<@Nullable StoreException> done = new CompletableFuture<>();
-
-        new LevelRequests(Calls.of(voter), voter, () -> 0, WANTED, () -> "a", never, never)
-                .require(WANTED, 30_000, done::complete);
-
-        assertThat(done.get()).hasMessageContainingAll("node 'a'", "Upgrade all nodes first");
-    }
-
-    @Test
     void aFollowerHasTheLeaderRaiseIt() throws Exception {
         LevelRaising follower = new LevelRaising(
                 Calls.of(voter),
@@ -159,6 +166,7 @@ class LevelRaisingTest {
                 Outsider.admission(node.replica(), voter, known),
                 () -> 0,
                 WANTED,
+                () -> WANTED,
                 () -> "a",
                 (wanted, callback) -> {
                     throw new AssertionError("a follower writes no row");
@@ -169,6 +177,6 @@ class LevelRaisingTest {
         assertThat(require(follower, WANTED)).isNull();
         assertThat(level).hasValue(WANTED);
 
-        assertThat(require(follower, WANTED + 1)).hasMessageContaining("node 'a', 'b', 'c' cannot read");
+        assertThat(require(follower, WANTED + 1)).hasMessageContaining("node 'a' cannot read");
     }
 }

@@ -140,13 +140,13 @@ class ShardCodecTest {
     }
 
     @Test
-    void aPrepareNamesOnlyALevelThatNoReleasedVersionHas() {
-        byte[] atEight = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY).at(8));
-        byte[] atNine = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY).at(9));
+    void aPrepareNamesTheLevelOfItsHomeButAtLeastTheBaseLevel() {
+        byte[] plain = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY));
+        byte[] atNine = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY).at(8));
 
-        assertThat(atEight).hasSize(42);
-        assertThat(HexFormat.of().formatHex(atNine)).isEqualTo(HexFormat.of().formatHex(atEight) + "09000000");
-        assertThat(((ShardRequest.Prepare) ShardCodec.decodeRequest(atEight)).level())
+        assertThat(plain).hasSize(42);
+        assertThat(HexFormat.of().formatHex(atNine)).isEqualTo(HexFormat.of().formatHex(plain) + "09000000");
+        assertThat(((ShardRequest.Prepare) ShardCodec.decodeRequest(plain)).level())
                 .isZero();
         assertThat(((ShardRequest.Prepare) ShardCodec.decodeRequest(atNine)).level())
                 .isEqualTo(9);

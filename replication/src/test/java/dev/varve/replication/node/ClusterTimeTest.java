@@ -10,7 +10,6 @@ import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
-import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FileName;
@@ -291,28 +290,13 @@ class ClusterTimeTest {
     }
 
     @Test
-    void atLevelZeroTheTimeNeverJumps() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster(environment -> {
-            try (Store store = Store.open(InProcessCluster.DATA, InProcessCluster.SIZES, environment)) {
-                store.put(KEY, KEY);
-            }
-        })) {
+    void theTimeOfAStoreAtLevelZeroJumpsWhenItRises() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.atLevelZero(KEY)) {
             cluster.stopAll();
             InProcessCluster.NAMES.forEach(name -> cluster.setForward(name, Duration.ofHours(10)));
+            cluster.maxLevels.clear();
             cluster.startAll();
-            String follower = cluster.other(cluster.awaitLeader(null));
-            putOnce(cluster.node(follower));
-            awaitAhead(cluster, 0);
-            assertThat(cluster.node(follower).replica().store().state().clusterLevel())
-                    .isZero();
 
-            CompletableFuture<@Nullable StoreException> raised = new CompletableFuture<>();
-            cluster.node(follower)
-                    .replica()
-                    .requireLevel(
-                            ClusterLevel.USERS, System.nanoTime() + TimeUnit.SECONDS.toNanos(60), raised::complete);
-
-            assertThat(raised.get(90, TimeUnit.SECONDS)).isNull();
             awaitAhead(cluster, 10);
         }
     }

@@ -68,13 +68,7 @@ class ClusterUsersTest {
 
     private static UserOutcome change(ServedStore node, UserChange change, Sender sender) throws Exception {
         CompletableFuture<UserOutcome> ended = new CompletableFuture<>();
-        node.replica().requireLevel(change.level(), soon(), failure -> {
-            if (failure == null) {
-                node.users().change(change, sender, soon(), ended::complete);
-            } else {
-                ended.complete(UserOutcome.failed(failure));
-            }
-        });
+        node.users().change(change, sender, soon(), ended::complete);
         return ended.get(90, TimeUnit.SECONDS);
     }
 

@@ -12,9 +12,6 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
-import dev.varve.storage.Store;
-import dev.varve.storage.format.ClusterLevel;
-import dev.varve.storage.io.Environment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -50,13 +47,6 @@ class ComputedChangesTest {
 
     private static Command append() {
         return Commands.transact(1000, new Operation.Append(SHORT, SHORT));
-    }
-
-    /** A store of the first version has no level. */
-    private static void atLevelZero(Environment environment) {
-        try (Store store = Store.open(InProcessCluster.DATA, InProcessCluster.SIZES, environment)) {
-            store.put(COUNTER, "0".getBytes(UTF_8));
-        }
     }
 
     private static Command expiring(byte[] key, long millis) {
@@ -97,17 +87,11 @@ class ComputedChangesTest {
 
     @Test
     void countersAndDeadlinesSurviveTheirLeader() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster(ComputedChangesTest::atLevelZero)) {
+        try (InProcessCluster cluster = new InProcessCluster()) {
             String leader = cluster.awaitLeader(null);
             ServedStore follower = cluster.node(cluster.other(leader));
-            assertThat(follower.replica().store().state().clusterLevel()).isZero();
             submit(follower, expiring(SHORT, 500)).get(90, TimeUnit.SECONDS);
-            assertThat(cluster.node(leader).replica().store().state().clusterLevel())
-                    .isGreaterThanOrEqualTo(ClusterLevel.DEADLINES);
             submit(follower, expiring(LONG, 4_000)).get(90, TimeUnit.SECONDS);
-            InProcessCluster.until(
-                    "the deadlines have raised the level",
-                    () -> follower.replica().level() == ClusterLevel.EXPIRY);
             InProcessCluster.until("the short one has ended everywhere", () -> !isThere(cluster, SHORT));
 
             Command increment = Commands.of(new Write().increment(COUNTER, 1));

@@ -11,7 +11,6 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.Commands;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.SplitMark;
@@ -84,8 +83,6 @@ final class HostedShards {
 
     /** Splits the root into shard 1, and waits until all nodes have it. */
     void enable() {
-        assertThat(failure(done -> replica("n1", 0).requireLevel(ClusterLevel.SHARDS, soon(), done)))
-                .isNull();
         split(0, null, 1);
         InProcessCluster.NAMES.forEach(node -> awaitUpToDate(node, 1));
     }

@@ -4,12 +4,14 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.members.ClusterOptions;
+import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeCredentials;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.raft.InterceptedFiles;
 import dev.varve.replication.repair.DamagedRead;
 import dev.varve.replication.transport.Peers;
 import dev.varve.storage.Durability;
+import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.ClusterLevel;
@@ -116,8 +118,8 @@ public final class InProcessCluster implements AutoCloseable {
     /** Whether nodes that are started from now on give up a store that is damaged. */
     private boolean rebuilds;
 
-    /** The {@code --max-level} of nodes that are started from now on. */
-    private int maxLevel;
+    /** The {@code --max-level} of nodes that are started from now on. One below 9 stands for a node of 0.6.0. */
+    final Map<String, Integer> maxLevels = new ConcurrentHashMap<>();
 
     public InProcessCluster() throws Exception {
         this(environment -> {});
@@ -147,7 +149,7 @@ public final class InProcessCluster implements AutoCloseable {
             int maxLevel)
             throws Exception {
         LATEST.set(this);
-        this.maxLevel = maxLevel;
+        NAMES.forEach(name -> maxLevels.put(name, maxLevel));
         this.retentionBytes = retentionBytes;
         this.electionMillis = electionMillis;
         this.damaged = damaged;
@@ -159,15 +161,20 @@ public final class InProcessCluster implements AutoCloseable {
         startAll();
     }
 
-    /** Starts a cluster at a lower level, and restarts its nodes without that limit. */
-    static InProcessCluster upgradedFrom(int level) throws Exception {
-        InProcessCluster cluster = new InProcessCluster(
-                RETENTION_BYTES, null, environment -> {}, disk -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, level);
-        until("the cluster has its level", () -> cluster.node("n1").replica().level() == level);
-        cluster.stopAll();
-        cluster.maxLevel = ClusterLevel.HIGHEST;
-        cluster.startAll();
-        return cluster;
+    /** Starts a cluster whose nodes allow only the base level. */
+    static InProcessCluster atBaseLevel() throws Exception {
+        return new InProcessCluster(
+                RETENTION_BYTES, null, _ -> {}, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, ClusterLevel.BASE);
+    }
+
+    /** Grows a cluster from a store that has a key as its own value. Its nodes allow no rise, and are not ready. */
+    static InProcessCluster atLevelZero(byte[] key) throws Exception {
+        Consumer<Environment> prepare = environment -> {
+            try (Store store = Store.open(DATA, SIZES, environment)) {
+                store.put(key, key);
+            }
+        };
+        return new InProcessCluster(RETENTION_BYTES, null, prepare, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, 0);
     }
 
     /** Starts a cluster whose disks have this size. */
@@ -203,7 +210,16 @@ public final class InProcessCluster implements AutoCloseable {
         for (Map.Entry<String, Future<ClusterNode>> each : starting.entrySet()) {
             nodes.put(each.getKey(), each.getValue().get(60, TimeUnit.SECONDS));
         }
-        NAMES.forEach(this::awaitReady);
+        if (maxLevels.values().stream().allMatch(level -> level >= ClusterLevel.BASE)) {
+            NAMES.forEach(this::awaitReady);
+        } else {
+            NAMES.forEach(name -> until(
+                    name + " knows all voters",
+                    () -> node(name).view().members().stream()
+                                    .filter(ClusterView.MemberView::voter)
+                                    .count()
+                            == NAMES.size()));
+        }
     }
 
     public void start(String name) throws IOException {
@@ -322,7 +338,10 @@ public final class InProcessCluster implements AutoCloseable {
                         ClusterOptions.CATCH_UP_BYTES_PER_SECOND_DEFAULT,
                         rebuilds,
                         name.equals(forced),
-                        new NodeProfile(maxLevel, List::of, EncodedOperation.Decoder.NONE)),
+                        new NodeProfile(
+                                maxLevels.getOrDefault(name, ClusterLevel.HIGHEST),
+                                List::of,
+                                EncodedOperation.Decoder.NONE)),
                 DATA,
                 SIZES,
                 environment.witnessedBy(invariants),

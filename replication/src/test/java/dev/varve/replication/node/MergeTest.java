@@ -30,7 +30,6 @@ import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.messages.ShardCodec;
 import dev.varve.replication.transfer.ByteRate;
 import dev.varve.storage.Store;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
@@ -141,7 +140,7 @@ class MergeTest {
 
     @BeforeEach
     void split() throws Exception {
-        cluster = InProcessCluster.upgradedFrom(ClusterLevel.MORE_REDIS);
+        cluster = new InProcessCluster();
         shards = new HostedShards(cluster);
         cluster.install = this::install;
         NAMES.forEach(node -> install(shards.host(node)));
@@ -293,7 +292,6 @@ class MergeTest {
         MergePlan plan = plan(1, LOWER, UPPER);
 
         orderUntil(LOWER, orders -> orders.open(plan), status -> status.copiedBytes() > 0);
-        assertThat(shards.replica(shards.leader("n1", LOWER), LOWER).level()).isEqualTo(ClusterLevel.VERSION_0_5);
         cluster.stopAll();
         cluster.startAll();
         MergeStatus ready = orderUntil(LOWER, State.READY, orders -> orders.open(plan));

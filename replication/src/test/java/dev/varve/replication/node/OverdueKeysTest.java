@@ -68,8 +68,6 @@ class OverdueKeysTest {
             cluster.stop(follower);
             cluster.start(follower);
             ServedStore node = cluster.node(follower);
-            InProcessCluster.until(
-                    "it has the level", () -> node.replica().overdue().areHidden());
 
             assertThat(node.replica().overdue().mayBeOverdue(deadline, Consistency.LINEARIZABLE))
                     .isTrue();

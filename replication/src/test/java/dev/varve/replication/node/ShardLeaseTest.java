@@ -9,7 +9,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.impl.core.ReadIndexRequestProcessor;
 import com.google.protobuf.Message;
 import dev.varve.commands.Consistency;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -17,10 +16,9 @@ import org.junit.jupiter.api.Test;
 @Tag("proof")
 class ShardLeaseTest {
 
-    /** A shard copies a level only when a command needs it, and {@code --min-level} raises only the root. */
     @Test
-    void theLevelOfTheRootLetsTheFollowersOfAShardUseTheLease() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.upgradedFrom(ClusterLevel.MORE_REDIS)) {
+    void theFollowersOfAShardUseTheLease() throws Exception {
+        try (InProcessCluster cluster = new InProcessCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             AtomicBoolean askedForLease = new AtomicBoolean();
@@ -36,16 +34,6 @@ class ShardLeaseTest {
                     }
                 });
             }
-            readOnAllNodes(shards);
-            assertThat(askedForLease).isFalse();
-
-            assertThat(HostedShards.failure(done ->
-                            shards.replica("n1", 0).requireLevel(ClusterLevel.VERSION_0_5, HostedShards.soon(), done)))
-                    .isNull();
-            InProcessCluster.until(
-                    "all nodes have the level",
-                    () -> InProcessCluster.NAMES.stream()
-                            .allMatch(node -> shards.replica(node, 0).level() == ClusterLevel.VERSION_0_5));
             readOnAllNodes(shards);
 
             assertThat(askedForLease).isTrue();

@@ -50,40 +50,30 @@ class StandaloneStoreTest {
         return Store.open(InProcessCluster.DATA, InProcessCluster.SIZES, machine.environment());
     }
 
-    private static @Nullable StoreException require(ServedStore served, int level) {
-        CompletableFuture<@Nullable StoreException> done = new CompletableFuture<>();
-        served.replica().requireLevel(level, Long.MAX_VALUE, done::complete);
-        return done.join();
-    }
-
-    @Test
-    void theFirstFeatureThatNeedsALevelRaisesItForGood() {
-        try (Store store = open()) {
-            store.put(KEY, KEY);
-        }
-        try (ServedStore served = serve()) {
-            assertThat(served.replica().store().state().clusterLevel()).isZero();
-
-            assertThat(require(served, ClusterLevel.USERS)).isNull();
-        }
-        try (Store store = open()) {
-            assertThat(store.state().clusterLevel()).isEqualTo(ClusterLevel.USERS);
-            assertThat(store.get(KEY)).isEqualTo(KEY);
-        }
-    }
-
-    @Test
-    void aLevelThatThisVersionCannotReadIsRefused() {
-        try (ServedStore served = serve()) {
-            assertThat(require(served, ClusterLevel.HIGHEST + 1)).hasMessageContaining("this server cannot read it");
-        }
-    }
-
     @Test
     void aNewServerStartsAtTheHighestLevel() {
         try (ServedStore served = serve()) {
             assertThat(put(served, "first")).isPositive();
             assertThat(served.replica().store().state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
+        }
+    }
+
+    @Test
+    void aRequestThatIsRepeatedAcrossTheRiseTakesEffectOnce() {
+        long revision;
+        Store limited = Store.open(
+                InProcessCluster.DATA, InProcessCluster.SIZES.withMaxLevel(ClusterLevel.BASE), machine.environment());
+        try (ServedStore served = new StandaloneStore(limited, "a", Runnable::run)) {
+            revision = put(served, "once");
+            assertThat(served.view().level()).isEqualTo(ClusterLevel.BASE);
+        }
+        try (ServedStore served = serve()) {
+            assertThat(served.replica().level()).as("for the first write").isEqualTo(ClusterLevel.HIGHEST);
+            assertThat(put(served, "later")).isEqualTo(revision + 1);
+            assertThat(served.view().level()).isEqualTo(ClusterLevel.HIGHEST);
+
+            assertThat(put(served, "once")).isEqualTo(revision);
+            assertThat(served.replica().store().get(KEY)).asString(UTF_8).isEqualTo("later");
         }
     }
 
@@ -114,17 +104,6 @@ class StandaloneStoreTest {
     private static void awaitEnd(ServedStore served, String key) {
         InProcessCluster.until(
                 key + " has ended", () -> served.replica().store().get(key.getBytes(UTF_8)) == null);
-    }
-
-    @Test
-    void theFirstCounterRaisesTheLevel() {
-        try (Store store = open()) {
-            store.put(KEY, "41".getBytes(UTF_8));
-        }
-        try (ServedStore served = serve()) {
-            assertThat(compute(served, new Operation.Add(KEY, 1))).containsExactly(42);
-            assertThat(served.replica().store().state().clusterLevel()).isEqualTo(ClusterLevel.DEADLINES);
-        }
     }
 
     @Test
@@ -304,16 +283,13 @@ class StandaloneStoreTest {
     }
 
     @Test
-    void atLevelZeroTimeNeverJumps() {
+    void theTimeOfAStoreAtLevelZeroJumpsBeforeItsFirstWrite() {
         try (Store store = open()) {
             store.put(KEY, KEY);
         }
         Instant begin = machine.clock().instant();
         machine.clock().setForward(Duration.ofDays(10));
         try (ServedStore served = serve()) {
-            assertThatItIs(served, begin);
-
-            require(served, ClusterLevel.USERS);
 
             assertThatItIs(served, begin.plus(Duration.ofDays(10)));
         }

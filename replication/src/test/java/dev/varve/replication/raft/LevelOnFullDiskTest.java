@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 class LevelOnFullDiskTest {
 
     @Test
-    void theRowOfALevelWaitsForSpace() throws Exception {
+    void theRowOfALevelIsAppliedWithoutSpace() throws Exception {
         try (Cluster cluster = new Cluster("level", Cluster.CALM_MILLIS)) {
             cluster.startFounder(cluster.member("a"));
             Cluster.Member member = cluster.leader();
@@ -38,13 +38,11 @@ class LevelOnFullDiskTest {
                         @Override
                         public void failed(ProposalException failure) {}
                     });
-            Eventually.until("the edit is repeated", () -> refused.get() > 1 || node.failure() != null);
-            assertThat(node.failure()).isNull();
-            assertThat(member.state().clusterLevel()).isZero();
-
-            member.files().faults().heal();
             Eventually.until("the row is applied", () -> member.state().visibleRevision() > 0);
+            assertThat(refused).hasPositiveValue();
+            assertThat(node.failure()).isNull();
             assertThat(member.state().clusterLevel()).isEqualTo(ClusterLevel.SHARDS);
+            member.files().faults().heal();
         }
     }
 }

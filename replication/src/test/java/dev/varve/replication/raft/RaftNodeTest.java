@@ -5,16 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.alipay.sofa.jraft.Status;
-import com.alipay.sofa.jraft.entity.EnumOutter.ReadOnlyType;
-import com.alipay.sofa.jraft.rpc.RaftServerService;
-import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
-import com.alipay.sofa.jraft.rpc.impl.core.ReadIndexRequestProcessor;
-import com.google.protobuf.Message;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
@@ -433,42 +427,6 @@ class RaftNodeTest {
             Eventually.until(
                     "it has a lease",
                     () -> confirmsRead(leader, false) && leader.node().isCurrentByLease());
-        }
-    }
-
-    /** The leader may be of an older version, which would answer by a lease that is too long. */
-    @Test
-    void belowItsLevelAFollowerGetsARoundInPlaceOfTheLease() throws Exception {
-        try (Cluster cluster = new Cluster("level", Cluster.CALM_MILLIS)) {
-            cluster.found();
-            write(cluster);
-            Cluster.Member leader = cluster.leader();
-            Cluster.Member follower = cluster.member(leader.name().equals("a") ? "b" : "a");
-            AtomicInteger byLease = new AtomicInteger();
-            cluster.transport(leader).handle(new ReadIndexRequestProcessor(null) {
-                @Override
-                public Message processRequest0(
-                        RaftServerService node, ReadIndexRequest request, RpcRequestClosure done) {
-                    byLease.addAndGet(request.getReadOnlyOptions() == ReadOnlyType.READ_ONLY_LEASE_BASED ? 1 : 0);
-                    return super.processRequest0(node, request, done);
-                }
-            });
-            Eventually.until("a read is confirmed", () -> confirmsRead(follower, true));
-            assertThat(byLease).hasValue(0);
-
-            leader.node()
-                    .propose(
-                            leader.node().leadingTerm(),
-                            List.of(ClusterLevel.row(ClusterLevel.VERSION_0_5).payload()),
-                            new ReplicaNode.EntryCallback() {
-                                @Override
-                                public void applied(long revision) {}
-
-                                @Override
-                                public void failed(ProposalException failure) {}
-                            });
-
-            Eventually.until("it asks for the lease", () -> confirmsRead(follower, true) && byLease.get() > 0);
         }
     }
 

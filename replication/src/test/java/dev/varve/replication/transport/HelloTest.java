@@ -31,12 +31,11 @@ class HelloTest {
         assertThat(Hello.decode(HELLO.encode())).isEqualTo(HELLO);
     }
 
+    /** It would apply entries of any level. */
     @Test
-    void theFirstVersionSpeaksVersionOne() {
-        Hello first = Objects.requireNonNull(Hello.decode(FIRST_VERSION));
-
-        assertThat(first).isEqualTo(HELLO);
-        assertThat(first.versionTrouble()).isNull();
+    void theFirstVersionIsRefused() {
+        assertThat(Objects.requireNonNull(Hello.decode(FIRST_VERSION)).versionTrouble())
+                .contains("node 'a' runs version 0.1.0", "upgrade it");
     }
 
     @Test

@@ -82,7 +82,9 @@ public final class BackupChecks {
                         archiver.level() < level ? WARNING : NOTE,
                         null,
                         "The command " + archiver.tooOldFor(Math.max(level, archiver.level() + 1))
-                                + ". At that level its backups fail, and its archive stops at the first new format, such as a merge.",
+                                + (archiver.level() < level
+                                        ? ". Its backups fail, and its archive stops at the first new format."
+                                        : ". A cluster stays at level " + level + " while it runs."),
                         "Restart it in the version of the nodes, with the same repository."))
                 .toList();
     }

@@ -331,8 +331,7 @@ public final class Findings {
         found.addAll(StoreChecks.comparison(node, admin.lastComparison()));
         found.addAll(StoreChecks.requests(node, failures.getAsDouble()));
         if (options.cluster() != null) {
-            found.addAll(reads.check(
-                    node, options.readsByLease(), served.replica().level(), RootOutage.silent(admin.status())));
+            found.addAll(reads.check(node, options.readsByLease()));
         }
         ShardHost host = served.shards();
         if (host != null) {

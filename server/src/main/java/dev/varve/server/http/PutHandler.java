@@ -9,7 +9,6 @@ import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.uploads.Upload;
-import dev.varve.storage.format.ClusterLevel;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -50,10 +49,6 @@ record PutHandler(
         KeyValueService keys = connection.server().keys();
         Write test = conditional(
                 connection, new Write().add(Operation.Get.withoutValue(key)).continueOnFailure(Integer.MAX_VALUE));
-        if (keys.levelDue() < ClusterLevel.TRANSACTIONS) { // The test would raise the level, and the put may not.
-            goOn.run();
-            return;
-        }
         Executor suspended = connection.suspend(Refusals.deadlineExceeded());
         WriteOutcome outcome = new WriteOutcome() {
             @Override

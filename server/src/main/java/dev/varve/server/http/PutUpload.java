@@ -61,7 +61,7 @@ final class PutUpload {
             throw new ProblemException(
                     ErrorCode.VALUE_TOO_LARGE, "The value cannot be stored: " + refusal + ".", "Use a shorter key.");
         }
-        UploadSizes sizes = UploadSizes.of(put.key(), limits, server.keys().levelDue());
+        UploadSizes sizes = UploadSizes.of(put.key(), limits);
         return sizes == null || length <= sizes.plainBytesMax() ? null : new PutUpload(connection, request, put, sizes);
     }
 
@@ -71,8 +71,7 @@ final class PutUpload {
         if (!(request.handler() instanceof PutHandler put) || server.awaited() != null || request.sender() == null) {
             return null;
         }
-        int level = server.keys().levelDue();
-        UploadSizes sizes = UploadSizes.allowsShort(level) ? UploadSizes.of(put.key(), server.limits(), level) : null;
+        UploadSizes sizes = UploadSizes.of(put.key(), server.limits());
         return sizes == null ? null : new PutUpload(connection, request, put, sizes);
     }
 

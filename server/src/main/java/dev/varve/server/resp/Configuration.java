@@ -17,7 +17,6 @@ import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.admin.KeyEventsAdmin;
 import dev.varve.service.waits.Tracking;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -136,8 +135,7 @@ final class Configuration {
     /** {@code CONFIG} outside a transaction. */
     static void handle(RespConnection connection, Request request, Arguments arguments) {
         EventSetting wanted = arguments.is(1, "SET") ? wantedEvents(connection, arguments) : null;
-        // A value that version 0.3 accepts must not raise the level, so it changes nothing until the cluster has that.
-        if (wanted == null || (wanted.isBasic() && connection.server().keys().levelDue() < ClusterLevel.MORE_REDIS)) {
+        if (wanted == null) {
             connection.plans().run(request, config(connection, arguments));
             return;
         }

@@ -2,6 +2,7 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.service.ServiceException;
@@ -73,7 +74,6 @@ final class ConnectionCommands {
         if (!connection.server().awaitsUsers() && connection.login().isStranger()) {
             throw CommandException.unauthenticated(NOT_LOGGED_IN);
         }
-        String redisVersion = connection.server().redisVersion();
         if (name != null) {
             session.setName(name);
         }
@@ -84,7 +84,7 @@ final class ConnectionCommands {
             out.bulk("server");
             out.bulk("redis");
             out.bulk("version");
-            out.bulk(redisVersion);
+            out.bulk(GeneralCommands.REDIS_VERSION);
             out.bulk("proto");
             out.integer(version ? 3 : 2);
             out.bulk("id");

@@ -13,7 +13,6 @@ import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.script.FunctionDump;
 import dev.varve.redis.script.Functions;
 import dev.varve.service.Permission;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
@@ -31,13 +30,11 @@ final class FunctionCommands {
 
     /** @param readOnly whether the command is {@code FCALL_RO} */
     static RespCommand.Planner fcall(boolean readOnly) {
-        return (connection, arguments) -> {
-            RespServer server = connection.server();
-            boolean hasLevel = server.keys().freeLevel() >= ClusterLevel.MORE_REDIS;
-            return server.scripts()
-                    .functions()
-                    .call(arguments, readOnly, connection.session().version3(), hasLevel);
-        };
+        return (connection, arguments) -> connection
+                .server()
+                .scripts()
+                .functions()
+                .call(arguments, readOnly, connection.session().version3());
     }
 
     static void function(RespConnection connection, Request request, Arguments arguments) {
@@ -99,7 +96,7 @@ final class FunctionCommands {
                 yield out -> out.bulk(FunctionDump.encode(codes));
             }
             default -> {
-                if (!libraries.has(arguments.text(2))) { // So that no level is raised for nothing.
+                if (!libraries.has(arguments.text(2))) {
                     throw new CommandException("ERR " + LibraryChange.NOT_FOUND);
                 }
                 yield null;

@@ -66,11 +66,8 @@ final class KeyspaceInfo extends PendingRead implements CountsReader {
                 .toList());
     }
 
-    /** Below the level that the other databases need, the first one is the whole store. */
     private static List<List<KeyRange>> ranges(RespConnection connection) {
-        int count = connection.server().keys().hasRedisLevel()
-                ? connection.database().count()
-                : 1;
+        int count = connection.database().count();
         return IntStream.range(0, count)
                 .mapToObj(number -> Database.of(number, count).ranges(new byte[0]))
                 .toList();

@@ -9,7 +9,7 @@ import dev.varve.server.net.PendingAnswer;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.server.traffic.ClientWaits;
-import dev.varve.service.ResultsReader;
+import dev.varve.service.ReadRequest;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.memory.Allocator;
 import java.util.Arrays;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * Commands of one connection that go to the store together. If the store refuses them as a whole, nothing is written,
  * and {@link PlanRunner} submits them singly. Used on the connection's event loop, unless a method says otherwise.
  */
-abstract class Pipeline extends PendingAnswer implements ResultsReader {
+abstract class Pipeline extends PendingAnswer implements ReadRequest {
 
     static final int COMMANDS_MAX = 128;
 

@@ -12,7 +12,6 @@ import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Caller;
 import dev.varve.service.Homes;
 import dev.varve.service.routing.KeyValueService;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -277,26 +276,16 @@ final class PlanRunner {
         return connection.server().keys().homes();
     }
 
-    /** Takes the commands that can go with the first one, without raising the level of the cluster for that. */
+    /** Takes the commands that can go with the first one. */
     private List<PipedCommand> gather(PipedCommand first) {
         KeyValueService keys = connection.server().keys();
-        boolean hasLevel = keys.hasRedisLevel();
-        int level = Math.max(hasLevel ? ClusterLevel.REDIS : 0, keys.freeLevel());
         long bytesLeft =
                 Math.min(Pipeline.BYTES_MAX, connection.server().limits().writeBytesMax());
         List<PipedCommand> commands = new ArrayList<>(Math.min(1 + waiting.size(), Pipeline.COMMANDS_MAX));
-        boolean reads = true;
-        boolean plain = true;
-        boolean mixed = true;
         for (PipedCommand next = first; next != null; next = waiting.peek()) {
-            Plan oldest = hasLevel ? next.direct : next.task.plan(Task.Form.OLDEST);
-            reads = reads && next.onlyReads;
-            plain = plain && WritePipeline.isPlain(oldest);
-            mixed = mixed && (level == ClusterLevel.HIGHEST || levelOf(oldest) <= level);
             bytesLeft -= next.sizeBytes;
             if (!commands.isEmpty()) {
-                if (!(reads || plain || mixed)
-                        || next.consistency != first.consistency
+                if (next.consistency != first.consistency
                         || next.alone
                         || bytesLeft < 0
                         || commands.size() == Pipeline.COMMANDS_MAX
@@ -347,14 +336,6 @@ final class PlanRunner {
 
     private boolean isSound(int shard) {
         return !failing.containsKey(shard) && homes().hasRecentLeader(shard);
-    }
-
-    private static int levelOf(Plan plan) {
-        int level = ClusterLevel.TRANSACTIONS;
-        for (Operation operation : plan.operations()) {
-            level = Math.max(level, operation.level());
-        }
-        return level;
     }
 
     // ---- For the pipeline in flight ----

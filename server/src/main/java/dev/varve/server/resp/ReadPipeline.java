@@ -8,12 +8,13 @@ import dev.varve.redis.RedisCall;
 import dev.varve.server.metrics.Tally;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.ReadTerms;
+import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
 import java.util.ArrayList;
 import java.util.List;
 
 /** A pipeline that only reads. It runs on this node, as of one revision. */
-sealed class ReadPipeline extends Pipeline permits StreamedRead {
+sealed class ReadPipeline extends Pipeline implements ResultsReader permits StreamedRead {
 
     /** @param deadlineNanos is extended by the time limit of scripts, which they share */
     ReadPipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {

@@ -3,7 +3,6 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Times;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ErrorCode;
-import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
 import dev.varve.server.RespOptions;
@@ -16,7 +15,6 @@ import dev.varve.server.traffic.SlowLog;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions.Topic;
-import dev.varve.storage.format.ClusterLevel;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -133,22 +131,6 @@ final class RespServer extends PortContext {
     /** What {@code HELLO} and {@code INFO} call this server. */
     String mode() {
         return options.cluster() ? "cluster" : "standalone";
-    }
-
-    /**
-     * The version of Redis that {@code HELLO} and {@code INFO} report. A client that sees 7.4 may let fields expire. So
-     * the version stays that of Varve 0.3 while a member is known to keep the cluster below the level for that.
-     */
-    String redisVersion() {
-        boolean isHeldBack = awaited() == null
-                && keys().freeLevel() < ClusterLevel.MORE_REDIS
-                && admin().status().members().stream().anyMatch(RespServer::holdsBack);
-        return isHeldBack ? "7.2.4" : GeneralCommands.REDIS_VERSION;
-    }
-
-    static boolean holdsBack(ClusterStatus.Member member) {
-        return Objects.requireNonNullElse(member.maxLevel(), ClusterLevel.HIGHEST) < ClusterLevel.MORE_REDIS
-                || Objects.requireNonNullElse(member.version(), "").matches("0\\.[23]\\..*");
     }
 
     RedisNode node() {

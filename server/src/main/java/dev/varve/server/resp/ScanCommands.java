@@ -70,7 +70,7 @@ final class ScanCommands {
 
         @Override
         public List<KeyRange> ranges() {
-            return rangesOf(connection(), database, prefix);
+            return database.ranges(prefix);
         }
 
         final void start() {
@@ -116,12 +116,6 @@ final class ScanCommands {
         final Runnable replying(Consumer<RespWriter> reply) {
             return () -> reply(REPLY_BYTES, reply);
         }
-    }
-
-    /** Below the level that the other databases need, the first one is the whole store. */
-    private static List<KeyRange> rangesOf(RespConnection connection, Database database, byte[] prefix) {
-        boolean whole = database.number() == 0 && !connection.server().keys().hasRedisLevel();
-        return (whole ? Database.of(0, 1) : database).ranges(prefix);
     }
 
     private static long memoryOf(byte[] key) {
@@ -298,7 +292,7 @@ final class ScanCommands {
 
         @Override
         public List<List<KeyRange>> ranges() {
-            return List.of(rangesOf(connection(), database, ALL));
+            return List.of(database.ranges(ALL));
         }
 
         @Override

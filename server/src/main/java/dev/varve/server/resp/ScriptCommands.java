@@ -48,15 +48,8 @@ final class ScriptCommands {
                 throw Scripts.unknown();
             }
             loads.add(script);
-            Plan lock = readOnly || server.keys().hasRedisLevel() ? null : withoutLua(script, arguments);
-            return lock != null
-                    ? lock
-                    : server.scripts()
-                            .call(
-                                    script,
-                                    arguments,
-                                    readOnly,
-                                    connection.session().version3());
+            return server.scripts()
+                    .call(script, arguments, readOnly, connection.session().version3());
         };
     }
 
@@ -77,15 +70,6 @@ final class ScriptCommands {
             case "script" -> arguments.is(1, "LOAD") ? arguments.bytes(2).length : 0;
             default -> 0;
         };
-    }
-
-    /** Returns operations that older nodes know, if the call releases or renews a lock; otherwise null. */
-    private static @Nullable Plan withoutLua(Script script, Arguments arguments) {
-        LockScripts.Script known = LockScripts.find(script.text());
-        if (known == null || arguments.database().number() != 0 || arguments.number(2) != 1 || arguments.size() < 5) {
-            return null;
-        }
-        return known.plan(arguments.key(3), arguments.from(4));
     }
 
     /** {@code SCRIPT} with a subcommand. */

@@ -4,6 +4,7 @@ import dev.varve.commands.functions.Libraries;
 import dev.varve.protocol.RespStatus;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
 import dev.varve.server.metrics.ProcessUsage;
 import dev.varve.server.metrics.Tally;
@@ -100,7 +101,7 @@ final class ServerInfo {
     /** Uses no store, and shows only what {@code HELLO} shows: the client may have no rights. */
     private static Plan whileLoading(RespServer server, Set<Section> asked) {
         return sections(asked, section -> switch (section) {
-            case SERVER -> lines("redis_version:" + server.redisVersion(), "redis_mode:" + server.mode());
+            case SERVER -> lines("redis_version:" + GeneralCommands.REDIS_VERSION, "redis_mode:" + server.mode());
             case PERSISTENCE -> lines("loading:1", "async_loading:0", "aof_enabled:1");
             case REPLICATION -> lines("role:master");
             default -> facts(section, server);
@@ -150,7 +151,7 @@ final class ServerInfo {
         return switch (section) {
             case SERVER ->
                 lines(
-                        "redis_version:" + server.redisVersion(),
+                        "redis_version:" + GeneralCommands.REDIS_VERSION,
                         "redis_mode:" + server.mode(),
                         "arch_bits:" + System.getProperty("sun.arch.data.model", "64"),
                         "run_id:" + server.runId(),

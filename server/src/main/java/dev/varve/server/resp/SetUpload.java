@@ -84,7 +84,7 @@ final class SetUpload {
         if (refusal != null) {
             throw new CommandException("ERR " + refusal);
         }
-        UploadSizes sizes = UploadSizes.of(key, limits, server.keys().levelDue());
+        UploadSizes sizes = UploadSizes.of(key, limits);
         if (sizes == null || length <= sizes.plainBytesMax()) {
             return null;
         }

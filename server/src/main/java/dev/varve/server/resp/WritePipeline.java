@@ -1,25 +1,21 @@
 package dev.varve.server.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.commands.WaitObserver;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Plan;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.Task;
 import dev.varve.server.net.Refusals;
-import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -45,12 +41,10 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     private static final int LARGE_BYTES = 8 << 20;
 
     private static final Result DONE = Result.of(true);
-    private static final Result NOT_DONE = Result.of(false);
 
     private int replyBytesMax = freeBytes();
     private int operations;
     private boolean plain;
-    private boolean raisesLevel;
     private boolean inFlight;
 
     /** The key by which the write has found its shard; null until it is submitted. */
@@ -74,7 +68,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     }
 
     /** Returns whether a plan only sets values, whatever the keys hold. Such changes need no read. */
-    static boolean isPlain(Plan plan) {
+    private static boolean isPlain(Plan plan) {
         for (int i = 0; i < plan.operations().size(); i++) {
             Operation operation = plan.operations().get(i);
             if (!(operation instanceof Operation.Set set)
@@ -92,44 +86,20 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         if (request().sizeBytes() > LARGE_BYTES) {
             deadlineNanos += connection.requestNanos() - connection.plans().writeNanos();
         }
-        if (connection.server().keys().hasRedisLevel() || !deletesRanges()) {
-            submit();
-        } else { // Another node may have raised the level. FLUSHDB must then leave the other databases alone.
-            ReadTerms terms = new ReadTerms(Consistency.LINEARIZABLE, null, null, deadlineNanos - MARGIN_NANOS);
-            connection.server().keys().read(commands.getFirst().caller, List.of(), terms, this);
-        }
-    }
-
-    private boolean deletesRanges() {
-        for (PipedCommand command : commands) {
-            for (Operation operation : command.direct.operations()) {
-                if (!operation.deletesAll() && !operation.deletedRanges().isEmpty()) {
-                    return true;
-                }
-            }
-        }
-        return false;
-    }
-
-    /** This node knows the level now. */
-    @Override
-    public void results(List<Result> none) {
         submit();
     }
 
     private void submit() {
-        boolean hasLevel = connection.server().keys().hasRedisLevel();
-        choose(hasLevel ? Task.Form.DIRECT : Task.Form.OLDEST);
+        choose(Task.Form.DIRECT);
         PipedCommand first = commands.getFirst();
         boolean isLarge = exceedsBatch();
-        Write write = isLarge ? null : plainWrite(hasLevel);
+        Write write = isLarge ? null : plainWrite();
         plain = write != null;
-        raisesLevel = false;
         if (write == null) {
-            if (isLarge || (hasLevel && !onlySets())) {
+            if (isLarge || !onlySets()) {
                 choose(Task.Form.CALL);
             }
-            write = operations(hasLevel);
+            write = operations();
         }
         for (Map.Entry<byte[], Long> key : first.watched.entrySet()) {
             write = key.getValue() == 0 ? write.ifAbsent(key.getKey()) : write.ifRevision(key.getKey(), key.getValue());
@@ -179,8 +149,8 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         }
     }
 
-    /** Returns the write without operations, or null if it depends on old values. Nodes of every version can do it. */
-    private @Nullable Write plainWrite(boolean hasLevel) {
+    /** Returns the write without operations, or null if it depends on old values. */
+    private @Nullable Write plainWrite() {
         PipedCommand first = commands.getFirst();
         List<Operation> own = first.submitted.operations();
         if (!isShared()
@@ -189,13 +159,6 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
             return new Write().deleteRange(KeyRange.all());
         } else if (!first.watched.isEmpty()) {
             return null; // The conditions of a plain write need the right to write their keys.
-        } else if (!hasLevel
-                && operations == 1
-                && own.getFirst() instanceof Operation.Delete delete
-                && delete.keysWithValue().isEmpty()
-                && delete.key().length > 0
-                && delete.key().length <= connection.server().limits().keyBytesMax()) {
-            return new Write().delete(delete.key()).ifExists(delete.key());
         }
         for (int i = 0; i < commands.size(); i++) {
             PipedCommand command = commands.get(i);
@@ -215,7 +178,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         return write;
     }
 
-    private Write operations(boolean hasLevel) {
+    private Write operations() {
         Write write = new Write();
         Set<String> carried = new HashSet<>();
         boolean returnsValues = false;
@@ -225,7 +188,6 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
             for (int j = 0; j < command.submitted.operations().size(); j++) {
                 Operation operation = command.submitted.operations().get(j);
                 returnsValues |= operation.returnsValue();
-                raisesLevel |= !hasLevel && operation.level() == ClusterLevel.REDIS;
                 // One call says for all that they are a pipeline. Each script must know it.
                 if (operation instanceof EncodedOperation encoded && !(isMarked && encoded instanceof RedisCall)) {
                     EncodedOperation formed = form(encoded, command, carried);
@@ -320,17 +282,12 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
 
     @Override
     public void conditionFailed(int condition, long keyRevision) {
-        ended(commands.getFirst().watched.isEmpty() ? List.of(NOT_DONE) : null, null);
+        ended(null, null);
     }
 
     @Override
     public void failed(ServiceException cause) {
-        Problem problem = Errors.problem(cause);
-        // An operator's --max-level is meant to be lifted, as an old node is meant to be upgraded.
-        boolean lacksLevel = raisesLevel
-                && cause.kind() == ServiceException.Kind.INVALID_ARGUMENT
-                && !connection.server().keys().hasRedisLevel();
-        ended(null, lacksLevel ? new Problem(ErrorCode.NOT_READY, problem.detail(), "") : problem);
+        ended(null, Errors.problem(cause));
     }
 
     private void ended(@Nullable List<Result> found, @Nullable Problem problem) {

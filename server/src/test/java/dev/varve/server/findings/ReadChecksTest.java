@@ -3,7 +3,6 @@ package dev.varve.server.findings;
 import static dev.varve.server.findings.ChecksTest.found;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ReadChecksTest {
@@ -18,33 +17,16 @@ class ReadChecksTest {
     @Test
     void aLeaseIsSuggestedWithItsAssumptionWhereRoundsTakeMostOfTheTime() {
         ReadChecks checks = after(1000, 100_000, 80_000);
-        assertThat(found(checks.check("a", false, 9, List.of()))).containsExactly("note read-rounds a");
-        assertThat(checks.check("a", false, 9, List.of()).getFirst().message()).contains("80 %");
-        assertThat(checks.check("a", false, 9, List.of()).getFirst().remedy())
-                .contains("--reads=lease", "clock")
-                .doesNotContain("--min-level");
-        assertThat(checks.check("a", false, 8, List.of()).getFirst().remedy()).contains("--min-level 9");
+        assertThat(found(checks.check("a", false))).containsExactly("note read-rounds a");
+        assertThat(checks.check("a", false).getFirst().message()).contains("80 %");
+        assertThat(checks.check("a", false).getFirst().remedy()).contains("--reads=lease", "clock");
 
-        assertThat(checks.check("a", true, 9, List.of())).isEmpty();
-        assertThat(after(999, 100_000, 80_000).check("a", false, 9, List.of())).isEmpty();
-        assertThat(after(1000, 100_000, 50_000).check("a", false, 9, List.of())).isEmpty();
+        assertThat(checks.check("a", true)).isEmpty();
+        assertThat(after(999, 100_000, 80_000).check("a", false)).isEmpty();
+        assertThat(after(1000, 100_000, 50_000).check("a", false)).isEmpty();
         for (int second = 0; second < 60; second++) {
             checks.add(1007, 107_000, 87_000);
         }
-        assertThat(checks.check("a", false, 9, List.of())).as("a minute later").isEmpty();
-    }
-
-    @Test
-    void belowItsLevelTheOptionGetsAWarningWithTheRemedy() {
-        assertThat(found(new ReadChecks().check("a", true, 8, List.of()))).containsExactly("warning lease-level a");
-        assertThat(new ReadChecks().check("a", true, 8, List.of()).getFirst().remedy())
-                .contains("--min-level 9");
-    }
-
-    @Test
-    void aSilentMemberIsNamedAsWhatHoldsTheLevelBack() {
-        assertThat(new ReadChecks().check("a", true, 8, List.of("c")).getFirst().remedy())
-                .contains("Start node 'c', or remove it")
-                .doesNotContain("Upgrade");
+        assertThat(checks.check("a", false)).as("a minute later").isEmpty();
     }
 }

@@ -2,12 +2,10 @@ package dev.varve.server.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.protocol.ClusterStatus;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.StoppedTime;
 import dev.varve.server.VarveServer;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -15,7 +13,6 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -36,11 +33,10 @@ class FieldExpiryTest {
     private VarveServer server;
     private RedisSocket redis;
 
-    private void start(int maxLevel) throws IOException {
+    private void start() throws IOException {
         server = time.start(ServerOptions.builder(directory)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .maxLevel(maxLevel)
                 .build());
         redis = new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
     }
@@ -83,7 +79,7 @@ class FieldExpiryTest {
 
     @Test
     void theCommandsAnswerAsInRedis() throws IOException {
-        start(ClusterLevel.HIGHEST);
+        start();
         expect("""
                 HSETEX h EX 100 FIELDS 2 a 1 b 2 = :1 | HSET h c 3 = :1 | HTTL h FIELDS 3 a c x = *3 :100 :-1 :-2
                 HEXPIRE h 50 GT FIELDS 2 a c = *2 :0 :0 | HPEXPIRE h 1500 LT FIELDS 2 a c = *2 :1 :1
@@ -104,7 +100,7 @@ class FieldExpiryTest {
 
     @Test
     void optionsMayFollowTheFields() throws IOException {
-        start(ClusterLevel.HIGHEST);
+        start();
         expect("""
                 HSETEX h FIELDS 2 ex 1 fields 2 FNX EX 100 = :1 | HSETEX h FIELDS 1 ex 3 KEEPTTL = :1 | HSET h nx 4 = :1
                 HTTL h FIELDS 3 ex fields nx = *3 :100 :100 :-1 | HEXPIRE h 90 XX LT FIELDS 2 ex nx = *2 :1 :0
@@ -121,21 +117,8 @@ class FieldExpiryTest {
     }
 
     @Test
-    void optionsBehindTheFieldsNeedLevelNine() throws IOException {
-        start(ClusterLevel.VERSION_0_5 - 1);
-        expect("HSETEX h EX 9 FIELDS 2 a 1 ex 2 = :1 | HEXPIRE h 9 XX FIELDS 2 a nx = *2 :1 :-2");
-        for (String command : List.of(
-                "HSETEX h FIELDS 1 a 1 EX 9",
-                "HGETEX h FIELDS 1 a PERSIST",
-                "HEXPIRE h 9 FIELDS 1 a XX",
-                "HEXPIRE h 9 XX LT FIELDS 1 a")) {
-            assertThat(call(command)).as(command).startsWith("-").contains("level 9");
-        }
-    }
-
-    @Test
     void nobodySeesAnOverdueField() throws Exception {
-        start(ClusterLevel.HIGHEST);
+        start();
         expect("""
                 HSETEX h EX 10 FIELDS 3 a 1 b 2 c 3 = :1 | HSETEX h PXAT 4000000000000 FIELDS 1 z 9 = :1
                 HSETEX all EX 10 FIELDS 1 a 1 = :1 | EXPIRE all 1000 = :1 | RPUSH l h = :1
@@ -157,7 +140,7 @@ class FieldExpiryTest {
 
     @Test
     void aDumpWhoseFieldsAreAllOverdueDeletesTheKeyThatItReplaces() throws Exception {
-        start(ClusterLevel.HIGHEST);
+        start();
         expect("CONFIG SET notify-keyspace-events Kg = +OK"); // It holds before the first write, too.
         expect("HSETEX h PX 1 FIELDS 1 a 1 = :1 | SET k 1 = +OK");
         String dump = Dumps.bytes(Dumps.ask(redis, "DUMP", "h"));
@@ -175,7 +158,7 @@ class FieldExpiryTest {
     @Test
     @Tag("proof")
     void theLeaderDeletesOverdueFieldsWhateverHappenedToTheirHash() throws Exception {
-        start(ClusterLevel.HIGHEST);
+        start();
         String fields = IntStream.range(0, 5000).mapToObj(i -> " f" + i + " 1").collect(Collectors.joining());
         expect("HSETEX large EX 100 FIELDS 5000" + fields + " = :1\n" + """
                 HSETEX old EX 100 FIELDS 1 a 1 = :1 | RENAME old renamed = +OK | COPY renamed copied = :1
@@ -189,42 +172,11 @@ class FieldExpiryTest {
         await("EXISTS first", ":0");
         expect("EXISTS renewed steps = :2");
         stop();
-        start(ClusterLevel.HIGHEST);
+        start();
 
         time.advance(Duration.ofSeconds(100));
 
         await("EXISTS large renamed copied shared renewed steps", ":0");
         await("MEMORY USAGE stays", call("MEMORY USAGE plain"));
-    }
-
-    @Test
-    void clientsSeeRedis74OnlyIfFieldsCanExpire() throws IOException {
-        start(ClusterLevel.REDIS);
-        expect("SET a 1 = +OK");
-        assertThat(List.of(call("HELLO"), call("INFO server"))).allMatch(reply -> reply.contains("7.2.4"));
-        stop();
-
-        start(ClusterLevel.HIGHEST);
-        assertThat(List.of(call("HELLO"), call("INFO server"))).allMatch(reply -> reply.contains("7.4.7"));
-        assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
-        assertThat(List.of("0.3.0-SNAPSHOT", "0.4.0", "0.30.0"))
-                .filteredOn(version -> RespServer.holdsBack(new ClusterStatus.Member(
-                        "b", null, "follower", true, false, true, 0, 0, 0, null, version, null)))
-                .containsExactly("0.3.0-SNAPSHOT");
-    }
-
-    @Test
-    void aScriptRaisesTheLevelOnlyForADeadline() throws IOException {
-        String script = "EVAL return(redis.call(unpack(ARGV))) 0 ";
-        start(ClusterLevel.REDIS);
-        expect(script + "HSETEX h FIELDS 1 a 1 = :1");
-        assertThat(call(script + "HEXPIRE h 10 FIELDS 1 a")).contains("level 8", "--max-level 5");
-        stop();
-
-        start(ClusterLevel.HIGHEST);
-        expect("HTTL h FIELDS 1 a = *1 :-1");
-        assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
-        expect(script + "HEXPIRE h 10 FIELDS 1 a = *1 :1");
-        assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.MORE_REDIS);
     }
 }

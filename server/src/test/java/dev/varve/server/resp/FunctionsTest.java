@@ -5,11 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.functions.Libraries;
 import dev.varve.redis.script.FunctionDump;
-import dev.varve.server.ClusterSettings;
-import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Store;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -165,27 +162,16 @@ class FunctionsTest extends WaitingFixture {
     }
 
     @Test
-    void librariesSurviveARestartAndOnlyALoadRaisesTheLevel(@TempDir Path directory) throws Exception {
-        ServerOptions old = ServerOptions.builder(directory)
-                .http("127.0.0.1", 0)
-                .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .maxLevel(ClusterLevel.LARGE_WRITES)
-                .build();
-        try (VarveServer node = VarveServer.start(old);
-                RedisSocket client = connect(node)) {
-            call(client, "SET n 1");
-            assertThat(client.call("FUNCTION", "LOAD", COUNTER)).contains("--max-level");
-        }
+    void librariesSurviveARestart(@TempDir Path directory) throws Exception {
         try (VarveServer node = start(directory);
                 RedisSocket client = connect(node)) {
+            call(client, "SET n 1");
             assertThat(call(client, "FCALL add 1 n")).isEqualTo("-ERR Function not found");
             assertThat(call(client, "FUNCTION DELETE counter")).isEqualTo("-ERR Library not found");
             assertThat(call(client, "FUNCTION FLUSH")).isEqualTo("+OK");
-            assertThat(node.store().state().clusterLevel()).isEqualTo(ClusterLevel.LARGE_WRITES);
             client.call("FUNCTION", "LOAD", COUNTER);
             client.call("FUNCTION", "LOAD", returning("gone", "gone", "1"));
             call(client, "FUNCTION DELETE gone");
-            assertThat(node.store().state().clusterLevel()).isGreaterThanOrEqualTo(ClusterLevel.MORE_REDIS);
         }
         try (VarveServer node = start(directory);
                 RedisSocket client = connect(node)) {
@@ -220,7 +206,7 @@ class FunctionsTest extends WaitingFixture {
     }
 
     /** Changes a value that was just written. It lists no files, since those of a running server come and go. */
-    private static void damage(Store store, String value) throws IOException {
+    static void damage(Store store, String value) throws IOException {
         Path file = store.directory()
                 .resolve(store.state().log().activeSegment().name().toString());
         int at = Files.readString(file, ISO_8859_1).indexOf(value);

@@ -6,7 +6,6 @@ import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -201,19 +200,6 @@ class KeyEventsTest extends WaitingFixture {
             assertThat(call(client, "DBSIZE")).isEqualTo(":1");
             assertThat(events(client, all, "MSETNX " + pairs)).hasSize(3000);
             assertThat(events(client, all, SET + "EA", "MSET " + pairs)).hasSize(1500);
-        }
-    }
-
-    @Test
-    void belowItsLevelAStoreAnswersAsVersion03Does(@TempDir Path directory) throws Exception {
-        try (VarveServer own = VarveServer.start(
-                        options(directory).maxLevel(ClusterLevel.REDIS).build());
-                RedisSocket client = connect(own);
-                RedisSocket basic = listen(connect(own), "__key*")) {
-            assertThat(call(client, SET + "KEA")).startsWith("-").contains("level");
-            assertThat(events(client, basic, SET + "Ex", "SET a 1", "DEL a"))
-                    .containsExactly("space:a del", "event:del a");
-            assertThat(call(client, GET)).endsWith(" gxKE");
         }
     }
 }

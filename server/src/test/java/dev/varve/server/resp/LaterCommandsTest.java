@@ -7,7 +7,6 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.ShardedCluster;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -35,12 +34,11 @@ class LaterCommandsTest {
     @TempDir
     private Path directory = Path.of("");
 
-    private VarveServer start(int maxLevel) {
-        return VarveServer.start(ServerOptions.builder(directory.resolve("level-" + maxLevel))
+    private VarveServer start() {
+        return VarveServer.start(ServerOptions.builder(directory.resolve("server"))
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .store(StoreOptions.defaults().withMaxValueBytes(LIMIT_BYTES).withMaxBatchBytes(LIMIT_BYTES))
-                .maxLevel(maxLevel)
                 .build());
     }
 
@@ -62,7 +60,7 @@ class LaterCommandsTest {
 
     @Test
     void stringsChangeOnlyUnderTheirConditions() throws IOException {
-        try (VarveServer server = start(ClusterLevel.HIGHEST);
+        try (VarveServer server = start();
                 RedisSocket redis = connect(server)) {
             expect(redis, """
                     MSETEX 2 a 1 b 3 NX EXAT 4000000000 => :1
@@ -89,7 +87,7 @@ class LaterCommandsTest {
 
     @Test
     void aCountAddsTheWeightsOfTheSetsThatHaveAMember() throws IOException {
-        try (VarveServer server = start(ClusterLevel.HIGHEST);
+        try (VarveServer server = start();
                 RedisSocket redis = connect(server)) {
             expect(redis, """
                     ZADD x 7 a inf b => :2
@@ -103,7 +101,7 @@ class LaterCommandsTest {
 
     @Test
     void releasedEntriesHaveNoConsumerAlsoAfterADump() throws IOException {
-        try (VarveServer server = start(ClusterLevel.HIGHEST);
+        try (VarveServer server = start();
                 RedisSocket redis = connect(server)) {
             expect(redis, JOBS + "XNACK s g FATAL IDS 2 1 3 => :1\nXGROUP CREATECONSUMER s g  => :1");
             assertThat(Dumps.copy(redis, "s", redis, "copy")).isEqualTo("+OK");
@@ -126,7 +124,7 @@ class LaterCommandsTest {
     /** Every third entry stays pending. So the trims exceed their batches, and the size of a write. */
     @Test
     void aTrimOfAnySizeObeysTheGroups() throws IOException {
-        try (VarveServer server = start(ClusterLevel.HIGHEST);
+        try (VarveServer server = start();
                 RedisSocket redis = connect(server)) {
             String fill = """
                     for id = ARGV[1] + 1, ARGV[1] + 600 do
@@ -151,54 +149,9 @@ class LaterCommandsTest {
     }
 
     @Test
-    void onlyWhatAnOlderNodeLacksNeedsTheLevel() throws Exception {
-        try (VarveServer newer = start(ClusterLevel.HIGHEST);
-                VarveServer held = start(ClusterLevel.MORE_REDIS);
-                RedisSocket source = connect(newer);
-                RedisSocket redis = connect(held)) {
-            expect(source, JOBS + "XNACK s g FAIL IDS 1 1 => :1");
-            expect(redis, JOBS + """
-                    SET a 1 => +OK
-                    SET a 1 IFEQ 1 => +OK
-                    DIGEST a => 65cd25028f98f158
-                    BITOP XOR b a a => :1
-                    ZUNIONSTORE z 2 AGGREGATE COUNT => :0
-                    XADD t MAXLEN ~ 5 NOMKSTREAM 1 ACKED DELREF => $-1
-                    """);
-            for (String command : List.of(
-                    "DELEX a",
-                    "DELIFEQ a 1",
-                    "MSETEX 1 a 2",
-                    "INCREX a",
-                    "SET a 2 IFNE 2",
-                    "BITOP ONE a b",
-                    "ZUNIONSTORE z 1 y WEIGHTS 2 AGGREGATE COUNT",
-                    "ZINTERSTORE z 1 y aggregate count",
-                    "XADD s NOMKSTREAM MAXLEN = 0 KEEPREF 9 a 1",
-                    "XTRIM s MINID ~ 9 LIMIT 5 DELREF",
-                    "XDELEX s IDS 1 1",
-                    "XACKDEL s g IDS 1 1",
-                    "XNACK s g FAIL IDS 1 1",
-                    "EVAL return(redis.call('XNACK','s','g','FAIL','IDS',1,1)) 0")) {
-                assertThat(call(redis, command)).as(command).contains("needs level 9", "--max-level 8");
-            }
-            assertThat(Dumps.copy(source, "s", redis, "s")).contains("XNACK", "needs level 9");
-            expect(redis, "GET a => 1\nXLEN s => :3\nXPENDING s g => *4 :2 1-0 2-0 *1 *2 ann 2");
-
-            List<List<String>> pipeline =
-                    List.of(List.of("INCR", "n"), List.of("DIGEST", "n"), List.of("DELEX", "n"), List.of("INCR", "n"));
-            assertThat(redis.callAll(pipeline))
-                    .extracting(reply -> reply.text().split(" the request", -1)[0])
-                    .containsExactly(":1", "$16 65cd25028f98f158", "-ERR", ":2");
-        }
-    }
-
-    /** The replicas might run version 0.4, so the client's node fetches the values. */
-    @Test
     @Tag("proof")
-    void aNodeWithoutAReplicaComputesDigestsBelowTheLevel() throws Exception {
-        try (ShardedCluster cluster =
-                        new ShardedCluster(directory, 4, options -> options.maxLevel(8)).startSharded("m");
+    void aNodeWithoutAReplicaComputesDigests() throws Exception {
+        try (ShardedCluster cluster = new ShardedCluster(directory, 4, options -> options).startSharded("m");
                 RedisSocket redis = cluster.redis(cluster.without(1))) {
             List<String> digests = new ArrayList<>();
             for (String key : List.of("a", "x")) {

@@ -8,7 +8,6 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.StoppedTime;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -25,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Commands that arrive together, numbered databases, and the levels that they need. */
+/** Commands that arrive together, and numbered databases. */
 @Timeout(180)
 @SuppressWarnings("NullAway.Init") // Each test starts its server.
 class PipelinesTest {
@@ -42,14 +41,6 @@ class PipelinesTest {
                         .resp(new ClusterSettings.Address("127.0.0.1", 0)))
                 .build());
         client = connect();
-    }
-
-    /** Starts with a store of version 0.2. A new one would take the highest level with its first write. */
-    private void startWithOldStore() throws IOException {
-        start(options -> options.maxLevel(ClusterLevel.TRANSACTIONS));
-        client.call("INCR", "old");
-        stop();
-        start(options -> options);
     }
 
     private RedisSocket connect() throws IOException {
@@ -73,23 +64,11 @@ class PipelinesTest {
                 .toList();
     }
 
-    private int level() {
-        return server.store().state().clusterLevel();
-    }
-
-    private void reach(int level) throws InterruptedException {
-        if (level == ClusterLevel.REDIS) {
-            assertThat(together("HSET raises the level")).containsExactly(":1");
-        }
-    }
-
     // ---- Pipelines ----
 
-    @ParameterizedTest
-    @ValueSource(ints = {ClusterLevel.TRANSACTIONS, ClusterLevel.REDIS})
-    void readsWritesAndTransactionsAreOneWriteInTheirOrder(int level) throws Exception {
-        start(options -> options.maxLevel(level));
-        reach(level);
+    @Test
+    void readsWritesAndTransactionsAreOneWriteInTheirOrder() throws Exception {
+        start(options -> options);
         long before = server.store().revision();
 
         assertThat(together("GET a", "SET a x", "INCR a", "PING", "MULTI", "APPEND a y", "EXEC", "GETDEL a", "INCR b"))
@@ -106,11 +85,9 @@ class PipelinesTest {
         assertThat(server.store().revision()).isEqualTo(before + 1);
     }
 
-    @ParameterizedTest
-    @ValueSource(ints = {ClusterLevel.TRANSACTIONS, ClusterLevel.REDIS})
-    void aCommandThatIsRefusedTakesNoOtherWithIt(int level) throws Exception {
-        start(options -> options.maxLevel(level).store(StoreOptions.defaults().withMaxKeyBytes(10)));
-        reach(level);
+    @Test
+    void aCommandThatIsRefusedTakesNoOtherWithIt() throws Exception {
+        start(options -> options.store(StoreOptions.defaults().withMaxKeyBytes(10)));
 
         for (String first : List.of("SET a 1", "INCR n")) { // Plain changes, and operations.
             List<String> replies = together(first, "SET much-too-long 2", "SET b 3");
@@ -125,7 +102,6 @@ class PipelinesTest {
     @ValueSource(ints = {1_000, 20_000, 100_000})
     void largeRepliesArriveOnceAndInOrder(int valueBytes) throws Exception {
         start(options -> options);
-        reach(ClusterLevel.REDIS);
         List<String> values = new ArrayList<>();
         for (char letter = 'a'; letter < 'a' + 12; letter++) {
             String value = String.valueOf(letter).repeat(valueBytes);
@@ -143,7 +119,6 @@ class PipelinesTest {
     @Test
     void aPopThatFindsNothingWritesNothing() throws Exception {
         start(options -> options);
-        reach(ClusterLevel.REDIS);
         long before = server.store().revision();
 
         assertThat(together("LPOP none", "GETDEL none")).containsExactly("$-1", "$-1");
@@ -163,34 +138,7 @@ class PipelinesTest {
                 .containsExactly(wrong, "*2 $-1 $1 v", "+set", "*2 $1 0 *2 $1 s $1 t", ":3");
     }
 
-    // ---- Levels ----
-
-    @Test
-    void theCommandsOfVersion02AndAllReadsRaiseNoLevel() throws Exception {
-        startWithOldStore();
-        int before = level();
-
-        assertThat(together("INCR a", "HGET h f", "COPY a b DB 0", "MULTI", "DEL a", "OBJECT ENCODING b", "EXEC"))
-                .containsExactly(":1", "$-1", ":1", "+OK", "+QUEUED", "+QUEUED", "*2 :1 $3 int");
-        assertThat(together("FLUSHDB", "SELECT 2", "GET a", "KEYS *", "SELECT 0", "DBSIZE"))
-                .containsExactly("+OK", "+OK", "$-1", "*0", "+OK", ":0");
-        assertThat(level()).isEqualTo(before).isLessThan(ClusterLevel.REDIS);
-
-        assertThat(together("SELECT 2", "SET a 1")).containsExactly("+OK", "+OK");
-        assertThat(level()).isEqualTo(ClusterLevel.REDIS);
-    }
-
-    @Test
-    void aForbiddenLevelRefusesOnlyTheCommandsThatNeedIt() throws Exception {
-        start(options -> options.maxLevel(0));
-
-        List<String> replies = together("SET a 1", "GET a", "LPUSH l x", "LLEN l", "MOVE a 1", "DEL a", "SET b 2");
-
-        assertThat(replies.get(2)).startsWith("-REFUSED ").contains("level 5", "--max-level 0");
-        assertThat(replies.get(4)).isEqualTo(replies.get(2));
-        assertThat(replies).containsSubsequence("+OK", "$1 1", ":0", ":1", "+OK");
-        assertThat(level()).isZero();
-    }
+    // ---- Errors that make clients repeat a pipeline ----
 
     /** After LOADING, redis-py sends the whole pipeline again. So does go-redis, if that is the first reply. */
     @ParameterizedTest
@@ -200,10 +148,10 @@ class PipelinesTest {
                 .start(ServerOptions.builder(directory)
                         .http("127.0.0.1", 0)
                         .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                        .maxLevel(0)
                         .build());
         client = connect();
-        List<String> refused = Collections.nCopies(count, "LPUSH l x");
+        damageLibraries();
+        List<String> refused = Collections.nCopies(count, "FCALL f 0");
 
         assertThat(codes(refused, List.of("GET a"))).containsExactly("-LOADING", "$-1");
         assertThat(codes(refused, List.of("SET a 1"))).containsExactly("-REFUSED", "+OK");
@@ -211,19 +159,27 @@ class PipelinesTest {
         assertThat(codes(List.of("CLIENT REPLY SKIP", "SET a 1"), refused, 2)).containsExactly("-REFUSED");
         assertThat(codes(refused, List.of("MULTI", "SET a 2", "EXEC")))
                 .containsExactly("-REFUSED", "+OK", "+QUEUED", "*1");
-        assertThat(codes(List.of("MULTI", "SET a 3", "LPUSH l x"), List.of("EXEC")))
-                .containsExactly("+OK", "+QUEUED", "-LOADING");
         assertThat(together("SET a 4")).containsExactly("+OK");
         assertThat(codes(refused, List.of())).containsExactly("-LOADING");
     }
 
     @Test
     void aHeldErrorDoesNotWaitForACommandWithoutEnd() throws Exception {
-        start(options -> options.maxLevel(0));
+        start(options -> options);
+        damageLibraries();
 
-        client.sendAll(List.of(List.of("LPUSH", "l", "x"), List.of("BLPOP", "l", "0")));
+        client.sendAll(List.of(List.of("FCALL", "f", "0"), List.of("BLPOP", "l", "0")));
 
         assertThat(client.reply()).startsWith("-REFUSED ");
+    }
+
+    /** Calls of functions are then answered with LOADING. */
+    private void damageLibraries() throws IOException {
+        String marker = "damaged".repeat(100);
+        String library = "#!lua name=%1$s\nredis.register_function('%1$s', function() return 1 end)";
+        client.call("FUNCTION", "LOAD", library.formatted("f") + "--" + marker);
+        FunctionsTest.damage(server.store(), marker);
+        client.call("FUNCTION", "LOAD", library.formatted("g")); // The node reads all libraries again.
     }
 
     private List<String> codes(List<String> first, List<String> second) throws IOException {
@@ -240,17 +196,6 @@ class PipelinesTest {
             codes.add(client.reply().split(" ", -1)[0]);
         }
         return codes.stream().distinct().toList();
-    }
-
-    @Test
-    void aNewerCommandNeedsItsLevelOnlyToWrite() throws Exception {
-        start(options -> options.maxLevel(ClusterLevel.REDIS));
-
-        List<String> replies = together("ZADD z 1 a", "GEOHASH z b", "GEOADD z 1 1 b", "ZADD z 2 c", "ZCARD z");
-
-        assertThat(replies.get(2)).startsWith("-ERR ").contains("level 8", "--max-level 5");
-        assertThat(replies).containsSubsequence(":1", "*1 $-1", ":1", ":2");
-        assertThat(level()).isEqualTo(ClusterLevel.REDIS);
     }
 
     // ---- Databases ----
@@ -276,8 +221,8 @@ class PipelinesTest {
     }
 
     @Test
-    void aFlushDoesNotOvertakeTheFirstWriteToAnotherDatabase() throws Exception {
-        startWithOldStore();
+    void aFlushLeavesTheOtherDatabasesAlone() throws Exception {
+        start(options -> options);
 
         assertThat(together("SELECT 1", "SET k v", "SELECT 0", "FLUSHDB", "SELECT 1", "GET k"))
                 .endsWith("$1 v");

@@ -1,13 +1,9 @@
 package dev.varve.server.resp;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.redis.MissingFeature;
-import dev.varve.redis.RedisCommand;
-import dev.varve.redis.RedisCommands;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.GoldenFile;
 import dev.varve.testkit.Markdown;
 import java.io.IOException;
@@ -32,13 +28,9 @@ class RedisReferenceTest {
 
             - **Works** is *yes* if the command has the replies and errors of Redis, apart from the linked
               differences. It is *partly* if subcommands are missing. With *no*, the reply is `ERR unknown command`.
-            - **Only for upgrades** is the [level](../operations/upgrade.md#levels) that the cluster must have before the
-              command can write. You need not enable it: a new cluster has the highest level, unless you set
-              `--max-level`. A command without a level works at every level, unless it is part of a transaction that
-              writes. Writes to a database other than 0 need at least level 5.
 
-            | command | works | only for upgrades | notes and differences |
-            | --- | --- | --- | --- |
+            | command | works | notes and differences |
+            | --- | --- | --- |
             """;
 
     /** The section with the differences of each category of {@code COMMAND INFO}. */
@@ -88,15 +80,8 @@ class RedisReferenceTest {
             """);
 
     private static final Map<String, String> NOTES = byName("""
-            set: A plain `SET` needs no level. `IFNE`, `IFDEQ` and `IFDNE` need level 9.
-            mset: Outside a transaction it needs no level.
-            del unlink: With one key it needs no level.
-            flushall flushdb: Sent alone, it needs no level.
-            bitop: `DIFF`, `DIFF1`, `ANDOR` and `ONE` need level 9.
-            xadd: It refuses `IDMP` and `IDMPAUTO`. `KEEPREF`, `DELREF` and `ACKED` need level 9.
-            xtrim: `KEEPREF`, `DELREF` and `ACKED` need level 9.
+            xadd: It refuses `IDMP` and `IDMPAUTO`.
             xreadgroup: It refuses `CLAIM`.
-            zinterstore zunionstore: `AGGREGATE COUNT` needs level 9.
             move rename renamenx: It copies a collection, so it [takes time](redis-types.md#large-writes).
             bgrewriteaof bgsave save: It succeeds, and writes no file.
             asking: It needs `--resp-cluster`.
@@ -107,7 +92,7 @@ class RedisReferenceTest {
             acl: The others are refused: use `varve user`.
             client: It lacks `PAUSE` and `UNPAUSE`.
             cluster: It needs `--resp-cluster`, and lacks the others.
-            config: It lacks `REWRITE`, and most settings. Setting `notify-keyspace-events` can need level 8.
+            config: It lacks `REWRITE`, and most settings.
             module: It cannot load modules.
             script: It lacks `DEBUG`.
             sentinel: It lacks the others.
@@ -116,14 +101,6 @@ class RedisReferenceTest {
     /** The subcommands of {@code ACL} that are in the table only to be refused with a remedy. */
     private static final List<String> REFUSED_BY_ACL =
             List.of("setuser", "deluser", "genpass", "dryrun", "load", "save", "log");
-
-    /** The levels of the commands that write, and have no family. */
-    private static final Map<String, Integer> LEVELS = Map.of(
-            "exec", ClusterLevel.TRANSACTIONS,
-            "eval", ClusterLevel.REDIS,
-            "evalsha", ClusterLevel.REDIS,
-            "fcall", ClusterLevel.MORE_REDIS,
-            "function", ClusterLevel.MORE_REDIS);
 
     /** Reads lines of the form {@code NAME NAME: TEXT}. */
     private static Map<String, String> byName(String lines) {
@@ -138,14 +115,6 @@ class RedisReferenceTest {
 
     private static String code(String name) {
         return "`" + name.toUpperCase(Locale.ROOT) + "`";
-    }
-
-    private static String level(String name) {
-        RedisCommand command = RedisCommands.find(name.getBytes(US_ASCII));
-        int level = command != null && command.has(RedisCommand.Flag.WRITE)
-                ? command.level()
-                : LEVELS.getOrDefault(name, 0);
-        return level == 0 ? "" : "level " + level;
     }
 
     private static String section(RespCommand command) {
@@ -170,17 +139,16 @@ class RedisReferenceTest {
         return Markdown.row(
                 code(name),
                 GAPS.containsKey(name) ? "partly" : "yes",
-                level(name),
                 (notes.strip() + " " + section(command)).strip());
     }
 
     @Test
     void thePageHasEveryCommand() throws IOException {
         Map<String, String> rows = new TreeMap<>();
-        rows.put("lolwut", Markdown.row(code("lolwut"), "**no**", "", "`INFO` shows the version."));
+        rows.put("lolwut", Markdown.row(code("lolwut"), "**no**", "`INFO` shows the version."));
         for (MissingFeature feature : MissingFeature.values()) {
             for (String name : feature.commands()) {
-                rows.put(name, Markdown.row(code(name), "**no**", "", Markdown.escape(feature.explanation()) + "."));
+                rows.put(name, Markdown.row(code(name), "**no**", Markdown.escape(feature.explanation()) + "."));
             }
         }
         for (RespCommand command : CommandTable.all()) {
@@ -197,7 +165,6 @@ class RedisReferenceTest {
                 .map(RespCommand::name)
                 .containsAll(SECTIONS.keySet())
                 .containsAll(NOTES.keySet())
-                .containsAll(GAPS.keySet())
-                .containsAll(LEVELS.keySet());
+                .containsAll(GAPS.keySet());
     }
 }

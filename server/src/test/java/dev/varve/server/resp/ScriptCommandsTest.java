@@ -6,7 +6,6 @@ import dev.varve.server.ClusterSettings;
 import dev.varve.server.RespOptions;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
-import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -32,12 +31,11 @@ class ScriptCommandsTest {
     @TempDir
     private Path directory;
 
-    private VarveServer start(Duration timeLimit, int maxLevel) {
+    private VarveServer start(Duration timeLimit) {
         return VarveServer.start(ServerOptions.builder(directory)
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .respOptions(new RespOptions(null, "varve", 16, timeLimit, 4 << 20))
-                .maxLevel(maxLevel)
                 .build());
     }
 
@@ -48,7 +46,7 @@ class ScriptCommandsTest {
     @Test
     void aTransactionLoadsItsScriptsOnlyIfItRuns() throws Exception {
         String name = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
-        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.HIGHEST);
+        try (VarveServer server = start(Duration.ofMinutes(1));
                 RedisSocket client = connect(server)) {
             for (boolean aborted : List.of(true, false)) {
                 client.call("WATCH", "k");
@@ -68,7 +66,7 @@ class ScriptCommandsTest {
 
     @Test
     void scriptsAreLoadedCalledAndFlushed() throws Exception {
-        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.HIGHEST);
+        try (VarveServer server = start(Duration.ofMinutes(1));
                 RedisSocket client = connect(server)) {
             String name = client.call("SCRIPT", "LOAD", SET).substring("$40 ".length());
             client.call("SELECT", "2");
@@ -100,9 +98,8 @@ class ScriptCommandsTest {
 
     @Test
     void anEndlessScriptFailsAloneInAPipelineAndWithItsTransaction() throws Exception {
-        try (VarveServer server = start(Duration.ofMillis(100), ClusterLevel.HIGHEST);
+        try (VarveServer server = start(Duration.ofMillis(100));
                 RedisSocket client = connect(server)) {
-            client.call("HSET", "raises the level", "a", "1");
             List<String> endless = List.of("EVAL", ENDLESS, "1", "k");
             List<String> count = List.of("INCR", "n");
 
@@ -124,7 +121,7 @@ class ScriptCommandsTest {
 
     @Test
     void scriptKillEndsAReadOnlyScriptInAPipeline() throws Exception {
-        try (VarveServer server = start(Duration.ofMinutes(10), ClusterLevel.HIGHEST);
+        try (VarveServer server = start(Duration.ofMinutes(10));
                 RedisSocket client = connect(server);
                 RedisSocket killer = connect(server);
                 ExecutorService thread = Executors.newSingleThreadExecutor()) {
@@ -146,7 +143,7 @@ class ScriptCommandsTest {
         String wrong = "return )" + padding;
         String name = HexFormat.of()
                 .formatHex(MessageDigest.getInstance("SHA-1").digest(wrong.getBytes(StandardCharsets.US_ASCII)));
-        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.HIGHEST);
+        try (VarveServer server = start(Duration.ofMinutes(1));
                 RedisSocket client = connect(server)) {
             List<RedisSocket.Reply> replies = client.callAll(List.of(
                     List.of("MULTI"),
@@ -160,19 +157,6 @@ class ScriptCommandsTest {
                     .startsWith("*4 :1 :2 -ERR Error compiling script")
                     .endsWith("*1 :1");
             assertThat(client.call("SCRIPT", "EXISTS", name)).isEqualTo("*1 :0");
-        }
-    }
-
-    @Test
-    void belowTheLevelOfScriptsLocksStillWork() throws Exception {
-        String release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0";
-        try (VarveServer server = start(Duration.ofMinutes(1), ClusterLevel.REDIS - 1);
-                RedisSocket client = connect(server)) {
-            client.call("SET", "lock", "mine");
-
-            assertThat(client.call("EVAL", SET, "1", "lock", "other")).startsWith("-LOADING ");
-            assertThat(client.call("EVAL", release, "1", "lock", "other")).isEqualTo(":0");
-            assertThat(client.call("EVAL", release, "1", "lock", "mine")).isEqualTo(":1");
         }
     }
 }

@@ -36,7 +36,7 @@ public final class KeyEventsAdmin {
     public void change(
             Caller caller, EventSetting wanted, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);
-        UserAdmin.change(served, new UserChange.OfEvents(wanted), caller.sender(), deadlineNanos, outcome -> {
+        served.users().change(new UserChange.OfEvents(wanted), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
             audit.done(caller, "keyspace-events", wanted.text(), outcome.isSaved() ? null : failure);
             if (failure != null) {

@@ -59,7 +59,7 @@ public final class LibraryAdmin {
         String action = "library-" + change.mode().name().toLowerCase(Locale.ROOT);
         String names =
                 change.deleted() + change.added().stream().map(Library::name).collect(Collectors.joining(","));
-        UserAdmin.change(served, new UserChange.OfLibraries(change), caller.sender(), deadlineNanos, outcome -> {
+        served.users().change(new UserChange.OfLibraries(change), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
             audit.done(caller, action, names, outcome.isSaved() ? null : failure);
             callback.accept(failure);

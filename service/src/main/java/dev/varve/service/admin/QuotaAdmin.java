@@ -159,7 +159,7 @@ public final class QuotaAdmin {
         caller.require(Permission.ADMIN);
         QuotaChange change = new QuotaChange(prefix, Math.max(0, maxBytes), WhenFull.named(whenFull));
         String invalid = change.refusal(Quotas.NONE);
-        if (invalid != null) { // It must not raise the level.
+        if (invalid != null) {
             callback.accept(new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, invalid));
         } else {
             String terms = " " + maxBytes + " " + whenFull;
@@ -202,7 +202,7 @@ public final class QuotaAdmin {
             QuotaChange change,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
-        UserAdmin.change(served, new UserChange.OfQuota(change), caller.sender(), deadlineNanos, outcome -> {
+        served.users().change(new UserChange.OfQuota(change), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
             audit.done(caller, action, ShownKey.shortened(change.prefix()) + terms, outcome.isSaved() ? null : failure);
             callback.accept(failure);

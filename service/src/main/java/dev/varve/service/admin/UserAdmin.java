@@ -180,7 +180,7 @@ public final class UserAdmin {
             callback.accept(new ServiceException(ServiceException.Kind.USER_CHANGED, "there are users already"));
             return;
         }
-        change(served, change, new Sender(User.ADMIN_SECRET, 0, 0), deadlineNanos, outcome -> {
+        served.users().change(change, new Sender(User.ADMIN_SECRET, 0, 0), deadlineNanos, outcome -> {
             ServiceException failure = failure(outcome);
             if (outcome.isSaved()) {
                 audit.done(User.ADMIN_SECRET, null, "user-add", name, null);
@@ -255,22 +255,10 @@ public final class UserAdmin {
             long deadlineNanos,
             BiConsumer<UserOutcome, @Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);
-        change(served, change, caller.sender(), deadlineNanos, outcome -> {
+        served.users().change(change, caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = failure(outcome);
             audit.done(caller, action, change.name(), outcome.isSaved() ? null : failure);
             callback.accept(outcome, failure);
-        });
-    }
-
-    /** Makes a change, once all nodes have a version that understands it. */
-    static void change(
-            ServedStore served, UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
-        served.replica().requireLevel(change.level(), deadlineNanos, failure -> {
-            if (failure == null) {
-                served.users().change(change, sender, deadlineNanos, callback);
-            } else {
-                callback.accept(UserOutcome.failed(failure));
-            }
         });
     }
 

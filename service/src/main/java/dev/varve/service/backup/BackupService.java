@@ -74,6 +74,7 @@ public final class BackupService {
                     .forEach(status -> archivers.expect(place(status)));
             host.attach(archivers);
             host.attach(levels);
+            host.holdLevelAt(levels::readable);
             host.listen(new NewShards());
         }
     }

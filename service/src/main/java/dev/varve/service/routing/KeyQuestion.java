@@ -21,7 +21,6 @@ import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ValueRead;
 import dev.varve.service.ValueReader;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -39,8 +38,8 @@ sealed interface KeyQuestion extends Question {
     /** Goes on without one replica that could answer. {@code root} is a read of the root. */
     void span(Reading root);
 
-    /** Checks the rights, and returns whether a node of a cluster at this level can answer. */
-    default boolean maySend(Caller caller, int level) {
+    /** Checks the rights, and returns whether another node can answer. */
+    default boolean maySend(Caller caller) {
         caller.current().require(Permission.READ, homeKey());
         return homeKey().length <= ReadCodec.QUESTION_BYTES_MAX;
     }
@@ -166,15 +165,13 @@ sealed interface KeyQuestion extends Question {
         }
 
         /**
-         * Operations that name no key stay here. They may concern this node, as {@code SCRIPT LOAD} does. Every node
-         * with shards knows the commands of version 0.4. This node runs a later one on the keys of others, and also
-         * operations that are too large for a message, which it must not copy to find that out.
+         * Operations that name no key stay here. They may concern this node, as {@code SCRIPT LOAD} does. This node
+         * also runs operations that are too large for a message, which it must not copy to find that out.
          */
         @Override
-        public boolean maySend(Caller caller, int level) {
+        public boolean maySend(Caller caller) {
             return !OperationsRead.requireRights(caller, operations).isEmpty()
-                    && operations.stream().mapToLong(Operations::leastBytes).sum() <= ReadCodec.QUESTION_BYTES_MAX
-                    && operations.stream().allMatch(each -> each.level() <= Math.max(level, ClusterLevel.MORE_REDIS));
+                    && operations.stream().mapToLong(Operations::leastBytes).sum() <= ReadCodec.QUESTION_BYTES_MAX;
         }
 
         /** Some operations count their keys in their size, and others do not. */

@@ -67,7 +67,7 @@ final class KeyReads {
     /** Asks any replica. A read also comes here when this node's replica has lost its leader or the keys. */
     static void send(ShardReads reads, Caller caller, ReadTerms asked, KeyQuestion question) {
         ReadTerms terms = reads.inShards(asked, false);
-        if (question.maySend(caller, reads.served.replica().level())) {
+        if (question.maySend(caller)) {
             new KeyReads(reads, caller, terms, question).ask(question.firstBytes());
         } else {
             span(reads, caller, terms, question);

@@ -36,14 +36,12 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
-import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and writes keys for clients, whatever the protocol. Thread-safe. */
@@ -56,9 +54,6 @@ public final class KeyValueService {
     private final Homes homes;
     private final ShardReads reads;
     private final ShardedCount counts;
-
-    /** A level never falls. */
-    private volatile boolean hasRedisLevel;
 
     /**
      * A service on a store without shards.
@@ -93,35 +88,6 @@ public final class KeyValueService {
     /** The durability that a write gets if it asks for this one: never less. */
     public Durability durability(Durability asked) {
         return served.replica().durability(asked);
-    }
-
-    /**
-     * Returns whether the data have {@link ClusterLevel#REDIS}. A follower knows that when it has applied the entry, or
-     * when one of its own writes has needed the level.
-     */
-    public boolean hasRedisLevel() {
-        if (!hasRedisLevel && level(Replica::level) >= ClusterLevel.REDIS) {
-            hasRedisLevel = true;
-        }
-        return hasRedisLevel;
-    }
-
-    /** See {@link Replica#freeLevel}. */
-    public int freeLevel() {
-        return level(Replica::freeLevel);
-    }
-
-    /** See {@link Replica#levelDue}. */
-    public int levelDue() {
-        return level(Replica::levelDue);
-    }
-
-    private int level(ToIntFunction<Replica> level) {
-        try {
-            return level.applyAsInt(served.replica());
-        } catch (StoreException e) { // The store is being replaced. The next request to it says so.
-            return 0;
-        }
     }
 
     // ---- Writes ----
@@ -177,7 +143,7 @@ public final class KeyValueService {
                 outcome.failed(caller.refusal(ServiceException.ofWrite(refusal)));
                 return;
             }
-            now.require(Permission.WRITE); // Even a command that changes nothing can log its name, or raise the level.
+            now.require(Permission.WRITE); // Even a command that changes nothing can log its name.
             limits.check(command);
         } catch (ServiceException e) { // Such as a secret that has just expired.
             outcome.failed(e);
@@ -185,12 +151,7 @@ public final class KeyValueService {
         }
         byte[] name = terms.idempotencyKey();
         Command named = name == null ? command : command.named(RequestId.ofClient(name, command));
-        Consumer<Outcome> callback = ended -> {
-            if (!hasRedisLevel && ended instanceof Outcome.Committed && command.level() >= ClusterLevel.REDIS) {
-                hasRedisLevel = true;
-            }
-            tell(caller, !command.operations().isEmpty(), ended, outcome);
-        };
+        Consumer<Outcome> callback = ended -> tell(caller, !command.operations().isEmpty(), ended, outcome);
         if (shards.isSharded()) {
             shards.router().submit(named, terms.deadlineNanos(), callback);
         } else { // If shards are enabled meanwhile, the root hands the write over.

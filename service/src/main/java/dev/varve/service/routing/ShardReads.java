@@ -14,6 +14,7 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.redis.KeyStretches;
+import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
@@ -250,6 +251,7 @@ public final class ShardReads implements ReadRouter {
      * @param spans whether the read has keys in several shards
      */
     ReadTerms inShards(ReadTerms terms, boolean spans) {
+        BaseLevel.require(served.replica().level());
         if (terms.least() != null) {
             terms.requireIncarnation(served.replica().store().incarnation());
         } else if (!spans || terms.consistency() != Consistency.STALE) {

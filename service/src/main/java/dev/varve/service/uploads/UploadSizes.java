@@ -4,7 +4,6 @@ import dev.varve.commands.collections.Generation;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ChunkedString;
 import dev.varve.service.SizeLimits;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RowKeys;
 import org.jspecify.annotations.Nullable;
 
@@ -22,14 +21,9 @@ public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
 
     private static final int PLAIN_BYTES_MAX = 8 << 20;
 
-    /** Returns the length up to which no value is uploaded, whatever its key and the level are. */
+    /** Returns the length up to which no value is uploaded, whatever its key is. */
     public static int alwaysPlainBytes(SizeLimits limits) {
         return Math.min(PLAIN_BYTES_MAX, Math.min(limits.valueBytesMax(), limits.stringBytesMax()));
-    }
-
-    /** Returns whether a value that could stay plain may be uploaded, since that raises no level. */
-    public static boolean allowsShort(int level) {
-        return level >= ClusterLevel.VERSION_0_5;
     }
 
     /** Returns why a string cannot be stored, if it would need chunks and its key is too long for them; or null. */
@@ -42,12 +36,8 @@ public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
                         + " for a string of more than " + limits.valueBytesMax() + " bytes (--max-value-bytes)";
     }
 
-    /**
-     * Returns the sizes for a key, or null if it is too long for rows.
-     *
-     * @param level the level of the data. Only a value that cannot stay plain may raise it
-     */
-    public static @Nullable UploadSizes of(byte[] key, SizeLimits limits, int level) {
+    /** Returns the sizes for a key, or null if it is too long for rows. */
+    public static @Nullable UploadSizes of(byte[] key, SizeLimits limits) {
         if (key.length > Math.min(RowKeys.KEY_BYTES_MAX, limits.keyBytesMax())) {
             return null;
         }
@@ -56,7 +46,6 @@ public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
         int chunkBytes = Math.clamp(fittingBytes, 1, Thresholds.DEFAULTS.chunkBytes());
         int rowBytes = SizeLimits.CHANGE_BYTES + new Generation(key, 0).rowKey(ChunkedString.suffix(0)).length;
         int pieceChunks = Math.min(PIECE_BYTES / chunkBytes, writeBytes / (rowBytes + chunkBytes));
-        int plainBytes = allowsShort(level) ? alwaysPlainBytes(limits) : limits.valueBytesMax();
-        return pieceChunks == 0 ? null : new UploadSizes(plainBytes, chunkBytes, pieceChunks);
+        return pieceChunks == 0 ? null : new UploadSizes(alwaysPlainBytes(limits), chunkBytes, pieceChunks);
     }
 }

@@ -61,7 +61,7 @@ final class JobRequests {
             Request request = new Request(id, backoff.mayHaveTakenEffect(), sender, wish);
             try {
                 var _ = Tasks.join(current(deadline));
-                var _ = Tasks.join(peers.tasks().onDisk(() -> check(request)));
+                peers.tasks().runOnDisk(() -> check(request));
                 byte[] answer = peers.leaderOnce(Descriptor.ROOT, Request.CALL, request, deadline);
                 catchUp();
                 return answer;
@@ -81,7 +81,7 @@ final class JobRequests {
     }
 
     /** Refuses what this node can judge without the leader. */
-    private CompletableFuture<Empty> check(Request request) {
+    private void check(Request request) {
         jobs.checkRights(request.sender());
         RequestCheck.checkSizes(
                 request.wish(), Survey.root(host).store().options().maxKeyBytes());
@@ -89,7 +89,6 @@ final class JobRequests {
             RequestCheck.checkBasics(
                     request.wish(), keeper.catalogue(), jobs.survey().members());
         }
-        return Tasks.future(done -> host.members().checkLevel(request.wish().level(), done));
     }
 
     /** Completes when this node has applied all that the root has committed. */

@@ -203,9 +203,6 @@ final class Recovery {
     /** The next shard to get a leader may ask a gone home, whose replicas are deleted once their keys are served. */
     void announceDecisions(IntPredicate isAboutToGo, Deadline deadline) {
         Catalogue catalogue = keeper.catalogue();
-        if (Survey.root(host).level() < Catalogue.MERGE_LEVEL) {
-            return;
-        }
         var _ = patiently(JobRequests.patience(deadline), () -> {
             for (int home : jobs.survey().shardsNear(KeyRange.all())) {
                 if (catalogue.isGone(home) || isAboutToGo.test(home)) {

@@ -106,7 +106,7 @@ public final class ShardAdmin {
         return job(new Wish.Split(shard), sender, deadlineNanos);
     }
 
-    /** Merges two neighbours into a new shard. An accepted request raises the cluster to level 9. */
+    /** Merges two neighbours into a new shard. */
     public CompletableFuture<Job> merge(int one, int other, Sender sender, long deadlineNanos) {
         return job(new Wish.Merge(one, other), sender, deadlineNanos);
     }
@@ -187,7 +187,7 @@ public final class ShardAdmin {
                 : node.recovery.outcomes().inGoneHome(attempt);
     }
 
-    /** Forbids splits inside a prefix. A split prefix raises the cluster to level 9, and the balancer then joins it. */
+    /** Forbids splits inside a prefix. If the prefix is split already, the balancer joins it. */
     public CompletableFuture<Void> keep(byte[] prefix, Sender sender, long deadlineNanos) {
         return request(new Wish.Keep(prefix, true), sender, deadlineNanos).thenAccept(_ -> {});
     }

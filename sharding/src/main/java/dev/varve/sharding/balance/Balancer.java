@@ -4,7 +4,6 @@ import static java.util.Comparator.comparingDouble;
 import static java.util.Comparator.comparingInt;
 import static java.util.Comparator.comparingLong;
 
-import dev.varve.replication.members.AbsentMembers;
 import dev.varve.sharding.balance.ClusterPicture.Shard;
 import dev.varve.sharding.balance.Plan.Cause;
 import dev.varve.storage.io.ByteSizes;
@@ -58,26 +57,7 @@ public final class Balancer {
         return new Balancer(picture, trends).plan();
     }
 
-    private String levelRemedy() {
-        List<String> silent = draft.hosts.stream()
-                .filter(host -> !host.answers)
-                .map(host -> host.name)
-                .toList();
-        return silent.isEmpty()
-                ? "When all nodes are upgraded, restart one with --min-level 9."
-                : AbsentMembers.remedy(silent) + ": --min-level 9 takes effect only when all members answer.";
-    }
-
     private Plan plan() {
-        if (!draft.trends.allowed()) {
-            draft.obstacle(
-                    Rule.MERGE,
-                    Cause.LEVEL,
-                    0,
-                    null,
-                    () -> "The balancer merges no shards and ignores their load, since the cluster is below level 9."
-                            + " " + levelRemedy() + " Versions before 0.5.0 then cannot open the data.");
-        }
         RootVotes.plan(draft);
         Set<Integer> inTheWay = Places.inTheWay(draft);
         Predicate<Shard> hasKeys = shard -> !shard.retires();
@@ -252,17 +232,14 @@ public final class Balancer {
                     full,
                     "'" + full.name + "' has " + full.held + " replicas, and splits stop at "
                             + full.capacity.splitLimit() + ". "
-                            + (blamed ? empties + " of them are empty" + whyUnmerged() : "")
+                            + (blamed
+                                    ? empties + " of them are empty"
+                                            + ". The balancer merges unpinned ones after three rests, and 'varve shards merge' does so at once. "
+                                    : "")
                             + retiredOn(List.of(full)) + "Add a node, or raise a small --memory.");
         } else if (!rests(shard, full)) {
             var _ = moveToBest(Rule.SIZE, shard, full, targets);
         }
-    }
-
-    private String whyUnmerged() {
-        return draft.trends.allowed()
-                ? ". The balancer merges unpinned ones after three rests, and 'varve shards merge' does so at once. "
-                : ", and the balancer merges them only from level 9 on. ";
     }
 
     private void cannotSplit(Cause cause, Shard shard, @Nullable Host host, String why) {

@@ -171,7 +171,7 @@ public final class Observer {
             List<Trends.SplitPrefix> prefixes,
             Map<Integer, KeyRange> present,
             long nanos) {
-        return new Trends(true, quiet(picture, neighbours, nanos), prefixes, load(present));
+        return new Trends(quiet(picture, neighbours, nanos), prefixes, load(present));
     }
 
     private Trends.Load load(Map<Integer, KeyRange> present) {

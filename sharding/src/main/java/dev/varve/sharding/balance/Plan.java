@@ -102,7 +102,6 @@ public record Plan(List<Step> steps, List<Obstacle> obstacles) {
         EMPTY_SHARDS,
         NO_ROOM,
         NO_KEY,
-        NOT_READY,
-        LEVEL
+        NOT_READY
     }
 }

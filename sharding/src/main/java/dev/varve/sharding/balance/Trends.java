@@ -8,29 +8,25 @@ import org.jspecify.annotations.Nullable;
 /**
  * What the rules {@code keep}, {@code merge} and {@code load} know beside the {@link ClusterPicture}.
  *
- * @param allowed false below the level of merges, where these rules wait
  * @param quiet the unpinned neighbours that have been small and idle for long enough
  * @param prefixes the kept prefixes that lie in several shards
  * @param oldArchiver why a merge would stop a log archive; null if it would not
  */
 public record Trends(
-        boolean allowed,
         List<Pair> quiet,
         List<SplitPrefix> prefixes,
         Load load,
         @Nullable String oldArchiver) {
 
     /** The trends before anything was observed. */
-    public static final Trends NONE = new Trends(true, List.of(), List.of(), Load.NONE);
+    public static final Trends NONE = new Trends(List.of(), List.of(), Load.NONE);
 
-    public static final Trends BELOW_LEVEL = new Trends(false, List.of(), List.of(), Load.NONE);
-
-    public Trends(boolean allowed, List<Pair> quiet, List<SplitPrefix> prefixes, Load load) {
-        this(allowed, quiet, prefixes, load, null);
+    public Trends(List<Pair> quiet, List<SplitPrefix> prefixes, Load load) {
+        this(quiet, prefixes, load, null);
     }
 
     public Trends withOldArchiver(@Nullable String why) {
-        return new Trends(allowed, quiet, prefixes, load, why);
+        return new Trends(quiet, prefixes, load, why);
     }
 
     /** Two shards that follow each other. */

@@ -4,7 +4,6 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.GoneShards;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.storage.format.ClusterLevel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,12 +24,6 @@ import org.jspecify.annotations.Nullable;
  * are hints: each shard's own copy is authoritative. Immutable.
  */
 public final class Catalogue implements ShardPlaces {
-
-    /** The level that enabling raises. Each shard inherits it. */
-    public static final int LEVEL = ClusterLevel.MORE_REDIS;
-
-    /** The level that merges, gone ids and the reasons of jobs need. */
-    public static final int MERGE_LEVEL = ClusterLevel.VERSION_0_5;
 
     /** The catalogue of a cluster without shards. */
     public static final Catalogue EMPTY = new Catalogue(
@@ -178,8 +171,7 @@ public final class Catalogue implements ShardPlaces {
     }
 
     /**
-     * Returns the changes by which some ids become gone. They need {@link #MERGE_LEVEL}, and are written through
-     * {@link #keepingGone}.
+     * Returns the changes by which some ids become gone. They are written through {@link #keepingGone}.
      */
     public List<Change> markingGone(Collection<Integer> shards) {
         List<Change> changes = new ArrayList<>();

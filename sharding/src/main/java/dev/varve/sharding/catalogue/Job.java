@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param endedMicros in cluster time; 0 while it runs
  * @param note why it was cancelled, or is to be; otherwise empty
  * @param rule the rule of the balancer that has begun it, or empty
- * @param reason the figures that made the rule act, in words without keys; or empty. It is empty below level 9
+ * @param reason the figures that made the rule act, in words without keys; or empty
  * @param merge null unless the kind is {@link Kind#MERGE}
  */
 @SuppressWarnings("ArrayRecordComponent") // Jobs are compared by number and step.
@@ -177,11 +177,6 @@ public record Job(
 
     public Job cancelled(long nowMicros, String why) {
         return with(Step.CANCELLED, nowMicros, why);
-    }
-
-    /** Returns this job in the form that its row has below level 9. */
-    public Job withoutReason() {
-        return with(step, endedMicros, note, "");
     }
 
     private Job with(Step next, long ended, String why) {

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -45,7 +45,7 @@ public final class ArchiverLevels {
     public static @Nullable String stoppedByMerge(ShardHost host) {
         ArchiverLevels levels = host.attached(ArchiverLevels.class);
         ShardReplica root = host.replica(Descriptor.ROOT);
-        int level = Math.max(Catalogue.MERGE_LEVEL, root == null ? 0 : root.level());
+        int level = Math.max(ClusterLevel.BASE, root == null ? 0 : root.level());
         List<Archiver> old = levels == null ? List.of() : levels.below(level);
         return old.isEmpty() ? null : old.getFirst().tooOldFor(level);
     }
@@ -68,6 +68,12 @@ public final class ArchiverLevels {
                 .filter(each -> each.level < level)
                 .sorted(Comparator.comparing(Archiver::repository))
                 .toList();
+    }
+
+    /** Returns the highest level that all running archivers can read. None of them can prevent the base level. */
+    public int readable() {
+        int lowest = running().stream().mapToInt(Archiver::level).reduce(ClusterLevel.HIGHEST, Math::min);
+        return Math.max(ClusterLevel.BASE, lowest);
     }
 
     /** Returns the newest archiver of a user on a machine, or null. A request for the log names no repository. */

@@ -114,8 +114,7 @@ final class BalancerRun {
         NodeReport.Replica root = picture.replica(host.node(), Descriptor.ROOT);
         long now = ticker.nanos();
         memory.observe(catalogue, picture, now);
-        boolean mayMerge = Survey.root(host).level() >= Catalogue.MERGE_LEVEL;
-        boolean hasNewLoad = mayMerge && watch.observe(catalogue, picture, now);
+        boolean hasNewLoad = watch.observe(catalogue, picture, now);
         boolean isDue = !catalogue.equals(planned)
                 || hasNewLoad
                 || now - dueNanos >= 0
@@ -126,7 +125,7 @@ final class BalancerRun {
             ClusterPicture cluster =
                     memory.picture(catalogue, picture, root, rootChanges, host.members()::staysLearner);
             jobs.giveWay(Places.inTheWay(cluster));
-            plan(cluster, mayMerge ? watch.trends(cluster, catalogue, now) : Trends.BELOW_LEVEL, picture);
+            plan(cluster, watch.trends(cluster, catalogue, now), picture);
             planned = jobs.catalogue();
             dueNanos = now + interval(catalogue.balancing()).toNanos();
         }
@@ -139,7 +138,7 @@ final class BalancerRun {
         ended.values().removeIf(search -> !search.key.isDone());
         searches.keySet().removeAll(ended.keySet());
         for (Plan.Step step : plan.steps()) {
-            if (step.rule() == Rule.LEADERS && trends.allowed() && !watch.hasLooked()) {
+            if (step.rule() == Rule.LEADERS && !watch.hasLooked()) {
                 continue; // It could undo a transfer that an earlier leader has made for the load.
             }
             List<Catalogue.Change> changes = List.of();

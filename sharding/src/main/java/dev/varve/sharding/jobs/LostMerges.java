@@ -37,7 +37,7 @@ final class LostMerges {
     /** Returns the next write; no changes once the catalogue has all ids and job numbers that the shards report. */
     static List<Catalogue.Change> next(Catalogue catalogue, Picture picture) {
         LostMerges lost = new LostMerges(catalogue, picture);
-        if (!lost.seesMerge()) { // The cluster may be below the level of gone ids.
+        if (!lost.seesMerge()) {
             return List.of();
         }
         List<Catalogue.Change> changes = lost.rows();

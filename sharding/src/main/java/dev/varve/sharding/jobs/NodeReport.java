@@ -115,7 +115,7 @@ record NodeReport(
         ownBytes.forEach((shard, bytes) -> out.i32(shard).i64(bytes));
         Map<Integer, Intake> intakes = new TreeMap<>();
         replicas.forEach((shard, replica) -> intakes.compute(shard, (_, _) -> replica.intake));
-        if (!intakes.isEmpty()) { // Only from level 9 on.
+        if (!intakes.isEmpty()) {
             out.i32(intakes.size());
             intakes.forEach((shard, intake) -> out.i32(shard).longBytes(intake.encode()));
         }

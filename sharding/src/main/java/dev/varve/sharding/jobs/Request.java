@@ -25,11 +25,6 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     public sealed interface Wish {
 
-        /** Returns the level that all nodes must be able to read before one of them gets the request. */
-        default int level() {
-            return this instanceof Merge || this instanceof Join ? Catalogue.MERGE_LEVEL : Catalogue.LEVEL;
-        }
-
         /** Enables shards, with a balancer that runs or is paused. */
         record Enable(int replicas, boolean paused) implements Wish {
             Enable(int replicas) {

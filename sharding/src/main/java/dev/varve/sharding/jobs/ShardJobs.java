@@ -17,6 +17,7 @@ import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Epochs;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
@@ -306,7 +307,7 @@ final class ShardJobs {
     }
 
     private void round(Queue<Asked> requests) {
-        long leading = root.leadingTerm();
+        long leading = root.level() < ClusterLevel.BASE ? 0 : root.leadingTerm();
         if (leading != term) {
             term = leading;
             work.clear();
@@ -417,7 +418,7 @@ final class ShardJobs {
             if (lost != null) {
                 write(List.of(lost));
             }
-        } else if (root.level() >= Catalogue.MERGE_LEVEL) { // The shards return a lost level.
+        } else {
             write(merges);
         }
     }
@@ -457,26 +458,12 @@ final class ShardJobs {
                         "the prefix was not measured");
             } else {
                 List<Catalogue.Change> changes = check.changes();
-                raiseLevel(Math.max(request.wish().level(), levelFor(changes)));
                 write(changes);
                 asked.answer.complete(changes.getLast() instanceof Job job ? answer(job) : new byte[0]);
             }
         } catch (StoreException e) {
             asked.answer.completeExceptionally(e);
         }
-    }
-
-    private static int levelFor(List<Catalogue.Change> changes) {
-        boolean merges = changes.stream()
-                .anyMatch(change -> change instanceof Catalogue.Gone
-                        || (change instanceof Job job && job.kind() == Job.Kind.MERGE));
-        return merges ? Catalogue.MERGE_LEVEL : Catalogue.LEVEL;
-    }
-
-    /** A level cannot be lowered again, so only an accepted request raises it. */
-    private void raiseLevel(int level) {
-        long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(ORDER_MILLIS);
-        Tasks.await(done -> root.requireLevel(level, deadlineNanos, done));
     }
 
     /** The request then waits again, with the wish that has the answer of other nodes, and is checked again. */
@@ -680,9 +667,6 @@ final class ShardJobs {
         List<Catalogue.Change> rows = catalogue.forgettingOldJobs(catalogue.keepingGone(changes));
         if (rows.isEmpty()) {
             return;
-        }
-        if (root.level() < Catalogue.MERGE_LEVEL) {
-            rows.replaceAll(change -> change instanceof Job job ? job.withoutReason() : change);
         }
         Tasks.await(done -> root.writeRows(term, frames -> CatalogueRows.addTo(frames, rows), done));
         pauseNanos = 0;

@@ -87,10 +87,8 @@ public final class Survey {
 
     /** Throws what the root's leader would answer to the recovery of a shard beside a merge. May ask all nodes. */
     public void checkRecovery(Catalogue.Listed wanted) {
-        if (root(host).level() >= Catalogue.MERGE_LEVEL) {
-            Picture picture = take(List.of());
-            var _ = RecoveryCheck.changes(wanted, keeper.catalogue(), picture);
-        }
+        Picture picture = take(List.of());
+        var _ = RecoveryCheck.changes(wanted, keeper.catalogue(), picture);
     }
 
     /**

@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Collects the {@link Trends} in one term of the root's leader, from the level of merges on. It asks each node for its
- * load once in a period, within a round of the jobs, and never waits. Not thread-safe.
+ * Collects the {@link Trends} in one term of the root's leader. It asks each node for its load once in a period,
+ * within a round of the jobs, and never waits. Not thread-safe.
  */
 final class TrendWatch {
 

@@ -215,7 +215,6 @@ class BalancerSimulationTest {
                 .subList(0, random.nextInt(cluster.replicas, cluster.nodes.size() + 1));
         int largest = List.of(2, 14, 14, 25, 90).get(random.nextInt(5));
         int busiest = List.of(0, 300, 3000, 30_000).get(random.nextInt(4));
-        cluster.mayMerge = random.nextInt(8) != 0;
         Shard last = null;
         for (int left = random.nextInt(1, 60); left > 0; left--) {
             long bytes = random.nextInt(5) == 0 ? 0 : random.nextLong(largest * GIB);

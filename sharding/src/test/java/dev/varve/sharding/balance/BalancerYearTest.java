@@ -84,15 +84,6 @@ class BalancerYearTest {
         assertThat(cluster.picture().emptyShards()).hasSizeLessThan(2);
     }
 
-    @Test
-    void belowTheLevelOfMergesEmptyShardsStopTheSplits() {
-        cluster.mayMerge = false;
-        run((long) (60 * GIB * SCALE));
-
-        assertThat(splitsStopDay).isPositive();
-        assertThat(cluster.picture().emptyShards()).hasSizeGreaterThan(cluster.shards.size() / 4);
-    }
-
     private void run(long ascendingBytesPerDay) {
         for (int i = 0; i < NODES * 3 / 5; i++) {
             cluster.addNode("z" + i % 3, 1024 * GIB);

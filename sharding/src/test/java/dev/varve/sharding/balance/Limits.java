@@ -147,7 +147,7 @@ final class Limits {
     }
 
     private void check(Plan.Merge merge, Shard target, Shard source) {
-        require(cluster.mayMerge && groups.add(source.id) && source.copy == null, "the source is idle", merge);
+        require(groups.add(source.id) && source.copy == null, "the source is idle", merge);
         require(
                 isSmallAndIdle(target, source, ROUNDING) || isSmallAndIdle(source, target, ROUNDING),
                 "only small, idle neighbours without a pin are merged",
@@ -181,8 +181,7 @@ final class Limits {
     private boolean isHot(Shard shard, double slack) {
         double total = cluster.shards.stream().mapToDouble(each -> each.rate).sum();
         long nodes = cluster.nodes.values().stream().filter(Node::answers).count();
-        return cluster.mayMerge
-                && shard.pattern == ModelCluster.Pattern.EVEN
+        return shard.pattern == ModelCluster.Pattern.EVEN
                 && shard.rate > 1000
                 && shard.rate + slack >= Math.min(total / 2, 2 * total / nodes);
     }
@@ -199,7 +198,7 @@ final class Limits {
         double total =
                 cluster.nodes.values().stream().mapToDouble(this::ledRate).sum();
         long nodes = cluster.nodes.values().stream().filter(Node::isUsable).count();
-        return cluster.mayMerge ? Math.max(1000, 1.25 * total / nodes) : Double.MAX_VALUE;
+        return Math.max(1000, 1.25 * total / nodes);
     }
 
     private void check(Plan.Move move, Shard shard) {
@@ -273,8 +272,7 @@ final class Limits {
                 requireObstacle(Rule.LOAD, shard);
             }
             Shard next = shard.next;
-            if (cluster.mayMerge
-                    && next != null
+            if (next != null
                     && !awaitsDeletion(shard)
                     && !awaitsDeletion(next)
                     && isSmallAndIdle(shard, next, -ROUNDING)

@@ -51,9 +51,6 @@ final class ModelCluster {
 
     double expiredBytes;
 
-    /** False below the level of merges. */
-    boolean mayMerge = true;
-
     Observer observer = new Observer(Observer.BUSY_RATE);
     Trends trends = Trends.NONE;
     final Map<Rule, Integer> stepCounts = new HashMap<>();
@@ -280,7 +277,7 @@ final class ModelCluster {
         }
         deleteRetired();
         ClusterPicture picture = picture();
-        trends = mayMerge ? observe(picture) : Trends.BELOW_LEVEL;
+        trends = observe(picture);
         plan = Balancer.plan(picture, trends);
         Limits limits = new Limits(this);
         for (Plan.Step step : plan.steps()) {

@@ -14,7 +14,7 @@ import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.Slice;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
-import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Shard 2, which has the keys from "m" on, loses all replicas. The cluster stays at level 8. */
+/** Shard 2, which has the keys from "m" on, loses all replicas. */
 @Tag("proof")
 @Timeout(240)
 class LostShardTest {
@@ -46,7 +46,6 @@ class LostShardTest {
 
     private void begin(int nodes) throws IOException {
         cluster = new SimulatedCluster(nodes);
-        cluster.names.forEach(name -> cluster.maxLevels.put(name, Catalogue.LEVEL));
         cluster.begin().enable();
         cluster.run("a", admin -> admin.splitAt(bytes("m"), SYSTEM, soon()));
     }
@@ -146,8 +145,7 @@ class LostShardTest {
         cluster.putEverywhere("after");
         cluster.run("a", admin -> admin.move(2, null, "a", SYSTEM, soon()));
         cluster.verify();
-        assertThat(cluster.awaitLeader(2).level()).isEqualTo(Catalogue.LEVEL);
-        assertThat(cluster.awaitLeader(0).level()).isEqualTo(Catalogue.LEVEL);
+        assertThat(cluster.awaitLeader(2).level()).isEqualTo(ClusterLevel.HIGHEST);
     }
 
     @Test

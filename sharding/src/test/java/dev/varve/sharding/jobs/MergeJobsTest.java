@@ -28,7 +28,6 @@ import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.Order.Merge.Verb;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.time.Duration;
@@ -171,25 +170,14 @@ class MergeJobsTest {
     }
 
     @Test
-    void onlyAnAcceptedMergeRaisesTheLevel() throws IOException {
+    void onlyNeighboursAreMerged() throws IOException {
         cluster = new SimulatedCluster(3);
-        cluster.names.forEach(name -> cluster.maxLevels.put(name, Catalogue.LEVEL));
         cluster.begin().enable();
         split("g");
         split("m");
-        assertThat(refusal(cluster.admin("b").merge(1, 2, SYSTEM, soon()))).hasMessageContaining("--max-level 8");
 
-        cluster.maxLevels.clear();
-        cluster.stop(cluster.names);
-        cluster.start(cluster.names);
-        cluster.verify();
         assertThat(refusal(cluster.admin("b").merge(1, 3, SYSTEM, soon()))).hasMessageContaining("not neighbours");
-        assertThat(cluster.awaitLeader(0).level()).isEqualTo(Catalogue.LEVEL);
         assertThat(cluster.catalogue().pins()).hasSize(2);
-
-        cluster.run("b", admin -> admin.merge(1, 2, SYSTEM, soon()));
-        assertThat(cluster.awaitLeader(0).level()).isEqualTo(ClusterLevel.VERSION_0_5);
-        cluster.verify();
     }
 
     /** Runs an action once, when the first node sees the next job at a step. That node's root waits meanwhile. */

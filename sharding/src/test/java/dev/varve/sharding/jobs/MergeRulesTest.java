@@ -133,17 +133,6 @@ class MergeRulesTest {
     }
 
     @Test
-    void aSilentMemberIsNamedAsWhatHoldsTheLevelBack() {
-        scene.silent.add("c");
-        assertThat(Balancer.plan(picture(), Trends.BELOW_LEVEL)
-                        .obstacles()
-                        .getFirst()
-                        .text())
-                .contains("Start node 'c', or remove it")
-                .doesNotContain("upgraded", "restart one");
-    }
-
-    @Test
     void keepingASplitPrefixRemovesOnlyThePinsInsideItAndNeedsDisks() {
         scene.write(new Catalogue.Pinned(bytes("q:"), true), new Catalogue.Pinned(bytes("q:4"), true));
         assertThat(KeepCheck.toJoin(new Wish.Keep(bytes("q:"), true), scene.catalogue))

@@ -16,11 +16,9 @@ import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.admin.ShardAdmin;
-import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.storage.StoreException.Kind;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.Seeds;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.util.List;
@@ -98,12 +96,7 @@ class ShardJobsTest {
     @Test
     void refusedAndSimultaneousRequestsLeaveOneJob() throws Exception {
         try (SimulatedCluster cluster = new SimulatedCluster(3)) {
-            cluster.names.forEach(name -> cluster.maxLevels.put(name, ClusterLevel.SHARDS - 1));
             cluster.begin();
-            assertThat(refusal(cluster.admin("b").enable(3, ADMIN, soon()))).hasMessageContaining("--max-level 6");
-            cluster.maxLevels.clear();
-            cluster.stop(cluster.names);
-            cluster.start(cluster.names);
             long secret = Secret.idOf("k3v9x0ab");
             List<Right> rights = List.of(new Right(Right.Kind.WRITE, new byte[0]));
             change(cluster, new UserChange.Put("app", false, rights, UserChange.Put.ALWAYS, UserChange.Guard.NONE));
@@ -117,10 +110,8 @@ class ShardJobsTest {
             disk.setCapacityBytes(SimulatedFileSystem.UNBOUNDED - disk.usableBytes(SimulatedCluster.DATA) + (1 << 20));
             assertThat(refusal(cluster.admin("b").enable(3, ADMIN, soon()))).hasMessageContaining("node 'c' has room");
             disk.setCapacityBytes(SimulatedFileSystem.UNBOUNDED);
-            assertThat(cluster.awaitLeader(0).level()).isLessThan(ClusterLevel.SHARDS);
 
             assertOneSucceeds(cluster, admin -> admin.enable(3, ADMIN, soon()));
-            assertThat(cluster.awaitLeader(0).level()).isEqualTo(Catalogue.LEVEL);
             assertOneSucceeds(cluster, admin -> admin.splitAt(bytes("m"), ADMIN, soon()));
             assertThat(refusal(cluster.admin("c").splitAt(new byte[5000], ADMIN, soon())))
                     .hasMessageContaining("the limit is 4096");

@@ -358,12 +358,13 @@ public final class StateMachine implements Closeable {
 
     /**
      * Called before a frame is applied that is no plain change of a user's key. Writes a raised level to the manifest
-     * first. So a version that cannot read what follows refuses the store. A cluster has raised its level before it
-     * sets a deadline, but an embedded store has not.
+     * first. So a version that cannot read what follows refuses the store.
      */
     private void applying(FrameCursor frame) throws IOException {
         int level = ClusterLevel.neededBy(frame);
-        noteLevel(level);
+        if (level != 0 && level > clusterLevel()) {
+            directory.manifest().raiseLevel(level);
+        }
         ClusterLevel.check(level, "the store");
         users.applying(frame);
         newDeadlines.applying(frame);
@@ -374,16 +375,6 @@ public final class StateMachine implements Closeable {
         }
         if (frame.kind() == FrameKind.SPLIT && owner == LogOwner.GROUP) {
             halt.applying(frame);
-        }
-    }
-
-    /**
-     * Writes a level to the manifest unless that has it. A call before {@link #apply} can be repeated on a full disk,
-     * which {@code apply} itself cannot.
-     */
-    public void noteLevel(int level) throws IOException {
-        if (level != 0 && level > clusterLevel()) {
-            directory.manifest().append(List.of(new ManifestEdit.LevelRaised(level)));
         }
     }
 

@@ -7,12 +7,9 @@ import java.nio.ByteBuffer;
  * of the system keyspace holds the level, so that all members agree on it. The manifest of each store holds it too, so
  * that a version that cannot read the level refuses the store. A single server counts as a cluster of one node.
  *
- * <p>A feature that writes what an older version would misread has a level here. It calls
- * {@code Replica.requireLevel} with that level, and submits its command when the callback has received null. That
- * takes only a comparison once the cluster has the level.
- *
- * <p>The levels up to {@link #VERSION_0_5} are released, and get no further meaning. A new or changed format needs a
- * higher level.
+ * <p>This version writes at {@link #BASE} and above. The level rises by itself, and no request raises it. A feature
+ * that writes what the last release would misread compares the level with its constant here. The levels up to
+ * {@link #VERSION_0_5} are released, and get no further meaning. Those below it only describe stored data.
  *
  * <pre>
  * key   = 5:u8
@@ -27,12 +24,6 @@ public final class ClusterLevel {
     /** Allows keys with a deadline. */
     public static final int DEADLINES = 2;
 
-    /** Allows transactions, which the leader computes. */
-    public static final int TRANSACTIONS = 3;
-
-    /** A key is absent from its deadline on, and not only when the leader has deleted it. */
-    public static final int EXPIRY = 4;
-
     /** Allows Redis commands that the leader runs: collections, databases, channels and scripts. */
     public static final int REDIS = 5;
 
@@ -45,14 +36,17 @@ public final class ClusterLevel {
     /** Allows the Redis commands that version 0.3 does not know, the rows that they write, and indexed deadlines. */
     public static final int MORE_REDIS = 8;
 
-    /**
-     * Allows the commands, rows and messages that version 0.5.0 has added. It is the first level that a cluster can
-     * take after it has enabled shards, so a shard may have a lower level than its root.
-     */
+    /** Allows the commands, rows and messages that version 0.5.0 has added. */
     public static final int VERSION_0_5 = 9;
 
+    /** Allows the formats and messages that version 0.7.0 adds. */
+    public static final int VERSION_0_7 = 10;
+
+    /** The lowest level at which this version writes. Older data rise to it before anything else is written. */
+    public static final int BASE = VERSION_0_5;
+
     /** The highest level that this version can read. */
-    public static final int HIGHEST = VERSION_0_5;
+    public static final int HIGHEST = VERSION_0_7;
 
     private static final byte KIND = 5;
 
@@ -62,10 +56,11 @@ public final class ClusterLevel {
     public static String oldestVersion(int level) {
         return switch (level) {
             case 0 -> "0.1.0";
-            case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
-            case EXPIRY, REDIS -> "0.3.0";
-            case LARGE_WRITES, SHARDS, MORE_REDIS -> "0.4.0";
+            case 1, 2, 3 -> "0.2.0";
+            case 4, 5 -> "0.3.0";
+            case 6, 7, 8 -> "0.4.0";
             case VERSION_0_5 -> "0.5.0";
+            case VERSION_0_7 -> "0.7.0";
             default -> throw new IllegalArgumentException("this version does not know level " + level);
         };
     }
@@ -89,22 +84,6 @@ public final class ClusterLevel {
                 && frame.payload().get(frame.keyOffset()) == KIND
                 && frame.valueLength() >= Integer.BYTES;
         return sets ? Integer.reverseBytes(frame.payload().getInt(frame.valueOffset())) : 0;
-    }
-
-    /** The highest level that the verified frames of an entry set; 0 if they set none. Allocates nothing. */
-    public static int setIn(ByteBuffer payload) {
-        int level = 0;
-        for (int at = 0; at < payload.limit(); at += (int) Frames.length(payload, at)) {
-            int key = at + Frames.HEADER_BYTES + Frames.extraBytes(payload.get(at + 5));
-            if (payload.getShort(at + 6) == Frames.SYSTEM
-                    && payload.get(at + 4) == FrameKind.PUT
-                    && payload.getShort(at + 8) == 1
-                    && payload.get(key) == KIND
-                    && payload.getInt(at + 10) >= Integer.BYTES) {
-                level = Math.max(level, Integer.reverseBytes(payload.getInt(key + 1)));
-            }
-        }
-        return level;
     }
 
     /** The level that a version must be able to read to apply the current frame of a cursor. */

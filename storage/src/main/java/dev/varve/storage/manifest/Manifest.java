@@ -59,9 +59,13 @@ public final class Manifest implements Closeable {
     private StoreFile file;
 
     /**
-     * Invariant: the sum of the edits in the file. Volatile, so that readers need not wait for the fsync of an edit.
+     * Invariant: the sum of the edits in the file, and of {@link #unwrittenLevel}. Volatile, so that readers need not
+     * wait for the fsync of an edit.
      */
     private volatile ManifestState state;
+
+    /** A level for which the disk had no space, or null. It precedes the next edits. */
+    private ManifestEdit.@Nullable LevelRaised unwrittenLevel;
 
     /** Offset after the first record. */
     private long begun;
@@ -377,8 +381,11 @@ public final class Manifest implements Closeable {
         if (closed) {
             throw new IOException("the manifest is closed");
         }
-        ManifestState after = state.after(edits);
-        ByteBuffer record = ManifestRecord.encode(name, end, number + 1, ManifestCodec.encode(edits));
+        List<ManifestEdit> all = unwrittenLevel == null
+                ? edits
+                : Stream.concat(Stream.of(unwrittenLevel), edits.stream()).toList();
+        ManifestState after = state.after(all);
+        ByteBuffer record = ManifestRecord.encode(name, end, number + 1, ManifestCodec.encode(all));
         int length = record.remaining();
         try {
             file.write(record, end);
@@ -395,8 +402,26 @@ public final class Manifest implements Closeable {
         end += length;
         number++;
         state = after;
+        unwrittenLevel = null;
         if (end > Math.max(REWRITE_BYTES, 2 * begun)) {
             rewriteIfPossible();
+        }
+    }
+
+    /**
+     * Raises the level because of an entry of the log. On a full disk the edit is written with the next ones, so that
+     * deletes go on. Until then no checkpoint passes the entry, and a version that cannot read the level stops at it.
+     */
+    public synchronized void raiseLevel(int level) throws IOException {
+        ManifestEdit.LevelRaised edit = new ManifestEdit.LevelRaised(level);
+        try {
+            append(List.of(edit));
+        } catch (IOException e) {
+            if (failure != null || !IoErrors.isDiskFull(e)) {
+                throw e;
+            }
+            unwrittenLevel = edit;
+            state = state.after(List.of(edit));
         }
     }
 

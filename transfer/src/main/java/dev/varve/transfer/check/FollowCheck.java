@@ -236,8 +236,7 @@ final class FollowCheck {
                     NOTE,
                     "Programs send " + String.join(", ", used).toUpperCase(Locale.ROOT)
                             + ". If Varve has shards, such a command stops --follow when it carries too much from one"
-                            + " shard to another: a value above a 20th of a node's heap, or a large collection while a"
-                            + " node does not allow level 9."
+                            + " shard to another: a value above a 20th of a node's heap."
                             + (hasRun("sort") ? " A sort across shards may take 16 MiB of memory by default." : ""),
                     "Finish the move before you run 'varve shards enable'. If a move has stopped there, pause the"
                             + " program that sends the command, and add --restart.");

@@ -113,7 +113,6 @@ export class Actions {
       return { title: `Merge shard ${shard.id}`,
         body: [h('p', null, 'The larger shard copies the smaller one while requests go on. A new shard then takes the ',
           'keys of both, on the nodes of the larger one. A pin of their boundary is removed.'),
-        h('p', 'muted', 'A merge raises the cluster to level 9, which versions before 0.5.0 cannot open.'),
         field('With', partner)],
         action: () => change('merge', { shard: shard.id, with: partner.value },
           ['shards', 'merge', String(shard.id), partner.value]) };
