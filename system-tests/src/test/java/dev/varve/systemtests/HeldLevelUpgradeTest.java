@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
-import dev.varve.protocol.ClusterStatus;
-import dev.varve.testkit.cluster.Election;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -67,16 +65,13 @@ class HeldLevelUpgradeTest {
     /** A leader could write the level without asking any other node. */
     private static void letLeadAndHandOver(ClusterProcesses cluster, VarveClient old) {
         ServerProcess node = cluster.node("n3");
-        long term = ClusterStatus.parse(old.page("/v1/cluster").text()).term();
-        node.await("the new node has won an election", PAUSE.multipliedBy(5), () -> {
+        node.await("the new node has led, and has handed over", PAUSE.multipliedBy(5), () -> {
             try {
                 old.change("POST", "/v1/cluster/transfer-leadership?to=n3");
             } catch (VarveException e) { // The node has handed over before the answer, or has not caught up.
                 System.out.println(e.getMessage());
             }
-            return Election.inLog(node.log()).stream()
-                    .anyMatch(election ->
-                            election.term() > term && election.node().equals("n3"));
+            return node.log().matches("(?s).*transferring leadership[^\n]*--max-level.*");
         });
         cluster.awaitLeader("n3");
     }

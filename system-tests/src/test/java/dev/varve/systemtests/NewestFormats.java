@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.testkit.Eventually;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 
@@ -31,6 +35,22 @@ final class NewestFormats {
 
     static void awaitHighestLevel(ServerProcess server, VarveClient admin) {
         server.await("the highest level", Duration.ofMillis(50), () -> level(admin) == ClusterLevel.HIGHEST);
+    }
+
+    /** Waits until each replica of each shard has the highest level. No route shows that, so this reads the files. */
+    static void awaitHighestLevel(Path nodes, ShardStatus status) {
+        for (ShardStatus.Shard shard : status.shards()) {
+            for (ShardStatus.Replica replica : shard.replicas()) {
+                Path store = nodes.resolve(replica.node() + "/data/shards/" + shard.id());
+                Eventually.until("the highest level in " + store, () -> {
+                    try {
+                        return ReleasedArchive.level(store) == ClusterLevel.HIGHEST;
+                    } catch (NoSuchFileException replaced) {
+                        return false;
+                    }
+                });
+            }
+        }
     }
 
     /** Several calls have the result of one. */

@@ -67,6 +67,12 @@ final class ReleasedServers {
     }
 
     /** Compares the replicas of all nodes, as {@code varve cluster verify} does. */
+    static void checkReplicas(ClusterProcesses cluster) {
+        try (VarveClient admin = cluster.node("n1").client()) {
+            checkReplicas(admin);
+        }
+    }
+
     static void checkReplicas(VarveClient admin) {
         assertThat(admin.document("POST", "/v1/cluster/compare", null, null).text())
                 .startsWith("{\"equal\":true");

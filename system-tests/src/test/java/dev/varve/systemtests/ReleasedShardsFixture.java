@@ -89,6 +89,7 @@ abstract class ReleasedShardsFixture {
                 NAMES.forEach(name -> awaitNoPreparedRows(cluster.node(name)));
                 String asked = again ? "n3" : "n1"; // The comparison at the end covers the other replicas.
                 ReleasedServers.check(cluster.node(asked), redisPort(asked), archive, again);
+                NewestFormats.awaitHighestLevel(directory, status);
                 further.run(client, cluster.node("n1"));
                 if (!again) {
                     NAMES.forEach(name -> cluster.node(name).kill());
@@ -97,7 +98,7 @@ abstract class ReleasedShardsFixture {
             if (archive.hasAdditions()) {
                 ReleasedMove.finish(cluster.node("n2"), redisPort("n2"), archive);
             }
-            ReleasedServers.checkReplicas(client);
+            ReleasedServers.checkReplicas(cluster);
         }
     }
 
@@ -135,13 +136,15 @@ abstract class ReleasedShardsFixture {
         try (ClusterProcesses cluster = cluster(home, nodes, expected)) {
             String node = nodes.getLast();
             for (boolean again : new boolean[] {false, true}) {
-                awaitShards(cluster.start(), boundaries);
+                ShardStatus status = awaitShards(cluster.start(), boundaries);
                 ReleasedServers.check(cluster.node(node), redisPort(node), expected, again);
+                NewestFormats.awaitHighestLevel(home, status);
                 if (!again) {
                     nodes.forEach(name -> cluster.node(name).kill());
                 }
             }
             ReleasedMove.finish(cluster.node(node), redisPort(node), expected);
+            ReleasedServers.checkReplicas(cluster);
         }
     }
 

@@ -96,7 +96,7 @@ class ReleasedStoresShardsTest {
             for (String name : NAMES) {
                 check(cluster, name, archive, true);
             }
-            ReleasedServers.checkReplicas(client);
+            ReleasedServers.checkReplicas(cluster);
         }
     }
 

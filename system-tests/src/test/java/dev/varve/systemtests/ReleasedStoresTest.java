@@ -18,7 +18,9 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -68,10 +70,12 @@ class ReleasedStoresTest {
             Store store = Store.open(directory.resolve("server/data"), StoreOptions.defaults());
             try (ServedStore served = new StandaloneStore(store, "server", threads)) {
                 check(served, archive, again);
+                assertThat(served.replica().level()).isEqualTo(ClusterLevel.HIGHEST);
             }
         }
     }
 
+    /** At first only two nodes run. They must serve their data, at the level that needs no answer of the third. */
     @Test
     @Tag("proof")
     void theStoresOfAClusterAreWhole() throws Exception {
@@ -82,11 +86,14 @@ class ReleasedStoresTest {
         }
         for (boolean again : new boolean[] {false, true}) {
             Map<String, Future<ClusterNode>> nodes = new HashMap<>();
-            for (String node : NODES) {
+            for (String node : again ? NODES : NODES.subList(1, 3)) {
                 nodes.put(node, threads.submit(() -> start(node, addresses)));
             }
             try {
                 for (Future<ClusterNode> node : nodes.values()) {
+                    int level = again ? ClusterLevel.HIGHEST : 9;
+                    Eventually.until(
+                            "level " + level, () -> node.get().replica().level() == level);
                     check(node.get(), archive, again);
                 }
             } finally {

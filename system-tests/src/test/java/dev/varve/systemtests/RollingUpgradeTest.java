@@ -74,8 +74,8 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>With {@code -Dvarve.upgrade.shards=true}, the old cluster enables shards under the load, and splits them inside
  * the keys of writers and queues. No subscriber may lose its connection by that. Each restarted node also leads a
  * shard. Mixed versions split further shards, and merge some under an old and under an upgraded leader of the root.
- * The old {@code backup run} archives the upgrade and the way back, and the present one continues its repository. Both
- * parts must restore.
+ * The old {@code backup run} archives the upgrade and the way back, and holds the level until the present one continues
+ * its repository. Both parts must restore.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -331,6 +331,9 @@ class RollingUpgradeTest {
     private void awaitHighestLevel() {
         System.out.println("Waiting for the level");
         pace.underLoad(() -> await("n1", "the highest level", () -> level() == ClusterLevel.HIGHEST));
+        try (VarveClient admin = client("n1", adminSecret)) {
+            NewestFormats.awaitHighestLevel(directory, new ShardChanges(admin, cluster.node("n1")).status());
+        }
         awaitWrites();
     }
 
@@ -364,6 +367,16 @@ class RollingUpgradeTest {
 
     /** Replaces the older archiver by the present one. Returns the last moment that the older one has stored. */
     private Moment upgradeArchiver() throws IOException, InterruptedException {
+        for (String name : NAMES) {
+            try (VarveClient admin = only(name, adminSecret)) {
+                await(
+                        name,
+                        "doctor names the old archiver",
+                        () -> admin.page("/v1/admin/findings").text().contains("outdated-archiver"));
+            }
+            awaitWrites();
+        }
+        assertThat(level()).as("the level, which the old archiver holds").isEqualTo(OLDER_LEVEL);
         archive.stop();
         Moment end = archive.end();
         archive.startPresent();
