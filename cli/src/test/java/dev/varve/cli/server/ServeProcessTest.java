@@ -284,6 +284,8 @@ class ServeProcessTest {
                     .as("a name of the Java API")
                     .doesNotContainPattern("[a-z]{2}[A-Z]");
         }
+        assertThat(shell.run("server", "--data", data, "--max-level=8")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("--max-level is 8, but must be at least 9", "Remove the option");
         assertThat(shell.run("server", "--data", data, "--http=0.0.0.0:0")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("--insecure");
         assertThat(shell.run("server", "--data", data, "--raft=0.0.0.0:0", "--node-id=a", "--bootstrap"))

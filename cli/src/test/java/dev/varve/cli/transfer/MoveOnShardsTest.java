@@ -216,7 +216,7 @@ class MoveOnShardsTest extends FollowFixture {
 
         moving = new Import(as("", redis), "--all-databases", "--mirror", "--yes", "--replace-live-data").following();
         send(redis, SORT);
-        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT", "several shards");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT", "twice --max-batch-bytes");
         new Import(as("", redis), "--all-databases", "--restart").following().finish();
         verify(redis);
     }
@@ -300,7 +300,7 @@ class MoveOnShardsTest extends FollowFixture {
     private Import stopAtACommandThatCannotSpanShards(RedisAddress redis, Import moving, VarveServer leader)
             throws Exception {
         send(redis, SORT, "DEL renamed");
-        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT of 'big'", "several shards");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT of 'big'", "twice --max-batch-bytes");
         assertThat(new Import(as("", redis), "--all-databases").ends(ExitCode.FAILED))
                 .contains("cannot apply SORT of 'big'");
 
