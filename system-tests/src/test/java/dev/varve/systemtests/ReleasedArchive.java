@@ -63,7 +63,7 @@ record ReleasedArchive(Path directory) {
                 file.setLength(Long.parseLong(fields[1]));
             }
         }
-        if (!archive.hasUsers()) {
+        if (name.startsWith("0.1.0/")) {
             archive.moveStoresIntoDataFolders();
         }
         return archive;

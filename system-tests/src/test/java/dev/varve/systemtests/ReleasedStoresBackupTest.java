@@ -16,6 +16,7 @@ import dev.varve.backup.tasks.TaskContext;
 import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.io.InputStream;
@@ -103,6 +104,8 @@ class ReleasedStoresBackupTest {
         try (Store store = EmbeddedStore.open(restored.data, StoreOptions.defaults(), restored.environment)) {
             archive.checkContents(store, false);
             assertThat(store.stats().valueSegments()).isPositive();
+            store.put(ReleasedArchive.NEW, ReleasedArchive.NEW);
+            assertThat(store.state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
         }
     }
 

@@ -75,6 +75,12 @@ class ReleasedStoresTest {
         }
     }
 
+    @Test
+    @Tag("proof")
+    void aServerTakesTheNewestFormatsAndKeepsThemAfterAKill() throws Exception {
+        ReleasedServers.checkTwice(directory.resolve("server"), ReleasedArchive.unpack("0.1.0/server", directory));
+    }
+
     /** At first only two nodes run. They must serve their data, at the level that needs no answer of the third. */
     @Test
     @Tag("proof")
