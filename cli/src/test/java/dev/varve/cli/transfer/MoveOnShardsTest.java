@@ -299,13 +299,14 @@ class MoveOnShardsTest extends FollowFixture {
     /** Returns an import that continues behind that command. It uses the leader first. */
     private Import stopAtACommandThatCannotSpanShards(RedisAddress redis, Import moving, VarveServer leader)
             throws Exception {
-        send(redis, SORT, "DEL renamed");
-        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT of 'big'", "twice --max-batch-bytes");
+        String value = "v".repeat(BATCH_BYTES * 3 / 8);
+        send(redis, "MSET first %1$s other %1$s third %1$s".formatted(value), "DEL first other third");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply MSET of 'first'", "several shards");
         assertThat(new Import(as("", redis), "--all-databases").ends(ExitCode.FAILED))
-                .contains("cannot apply SORT of 'big'");
+                .contains("cannot apply MSET of 'first'");
 
         // As if the step had been applied, and the import had been killed before it could advance the position.
-        await(varve(), "SET big" + TICKET + " used XX GET", "used");
+        await(varve(), "SET first" + TICKET + " used XX GET", "used");
         use(Stream.concat(Stream.of(leader), others(leader)));
         return new Import(as("", redis), "--all-databases").following();
     }
