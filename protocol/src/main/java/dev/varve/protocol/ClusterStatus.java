@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param term the newest term that the node knows; 0 for a single server
  * @param level the level of the cluster, which says which formats its nodes may write; null if the server is too old to
  *     report it
- * @param oldestVersion the oldest version of Varve that can join the cluster or open its data; null without a level
+ * @param oldestVersion the oldest version of Varve that can open the data; null without a level
  * @param members all nodes, by name
  * @param certificates the certificates of the members, as they last reported them
  * @param sharded true if the cluster has {@linkplain ShardStatus shards}. The other fields then describe its root

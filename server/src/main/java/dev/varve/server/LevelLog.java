@@ -34,7 +34,7 @@ final class LevelLog {
             return null;
         }
         String line = (logged < 0 ? "The data have level " : "The level of the data has risen to ") + level
-                + ": the oldest version that can open them or join is " + ClusterLevel.oldestVersion(level);
+                + ": the oldest version that can open them is " + ClusterLevel.oldestVersion(level);
         logged = level;
         return level > maxLevel ? line + ". --max-level " + maxLevel + " cannot lower the level" : line;
     }

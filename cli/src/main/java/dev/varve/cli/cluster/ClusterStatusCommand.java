@@ -114,8 +114,8 @@ public final class ClusterStatusCommand implements Callable<Integer> {
                     node.learner() ? "learner" : "voter"));
         }
         if (status.level() != null) {
-            console.println("  level " + status.level() + ": the oldest version that can "
-                    + (status.cluster() == null ? "open the data" : "join") + " is " + status.oldestVersion());
+            console.println("  level " + status.level() + ": the oldest version that can open the data is "
+                    + status.oldestVersion());
         }
         for (ClusterStatus.Certificate certificate : expired(status)) {
             console.println("  the certificate of " + certificate.node()

@@ -94,7 +94,7 @@ final class Settings {
                 .filter(name -> !isOfKubernetes(name, String.valueOf(environment.get(name))))
                 .sorted()
                 .map(name -> "varve: The environment variable " + name + " has no effect. Did you mean "
-                        + Spelling.nearest(known, name) + "?")
+                        + Spelling.nearest(known, name) + "? Otherwise remove it.")
                 .toList();
     }
 
@@ -275,8 +275,8 @@ final class Settings {
     private String checked(String place, String name) {
         List<String> names = configurable().stream().map(Settings::name).toList();
         if (!names.contains(name)) {
-            throw new Usage(
-                    place + ": unknown option '" + name + "'. Did you mean '" + Spelling.nearest(names, name) + "'?");
+            throw new Usage(place + ": unknown option '" + name + "'. Did you mean '" + Spelling.nearest(names, name)
+                    + "'? Otherwise remove it.");
         }
         return name;
     }

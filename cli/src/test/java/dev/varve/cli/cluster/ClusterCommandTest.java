@@ -60,7 +60,7 @@ class ClusterCommandTest {
                 .replace("\"lag\":12", "\"lag\":12,\"maxLevel\":0");
         assertThat(run("status")).isZero();
         assertThat(shell.out())
-                .contains("follower; --max-level 0\n", "level 0: the oldest version that can join is 0.1.0");
+                .contains("follower; --max-level 0\n", "level 0: the oldest version that can open the data is 0.1.0");
     }
 
     @Test
