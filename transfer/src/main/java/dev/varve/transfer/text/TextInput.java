@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.TransferException;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.Reader;
+import java.io.SequenceInputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.Charset;
 import java.nio.charset.CodingErrorAction;
@@ -15,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.apache.commons.io.ByteOrderMark;
 import org.apache.commons.io.input.BOMInputStream;
+import org.apache.commons.io.input.CloseShieldInputStream;
 
 /**
  * Text as editors and shells save it, read as UTF-8. The program opens every text file this way.
@@ -27,6 +30,7 @@ public final class TextInput extends InputStream {
     private static final int BUFFER_CHARS = 64 << 10;
 
     private final String name;
+    private final InputStream in;
     private final Charset charset;
     private final Reader reader;
     private final char[] chars = new char[BUFFER_CHARS];
@@ -48,12 +52,14 @@ public final class TextInput extends InputStream {
 
     /** @param keepsMark true to read a byte order mark as the first character */
     public TextInput(String name, InputStream in, boolean keepsMark) throws IOException {
-        BOMInputStream bytes = marked(in, keepsMark);
+        // The library gets only the first bytes. It would wait for more before it passes them on, which stalls a pipe.
+        BOMInputStream first = marked(new ByteArrayInputStream(in.readNBytes(ByteOrderMark.UTF_8.length())), keepsMark);
         this.name = name;
-        this.charset = Charset.forName(bytes.hasBOM() ? bytes.getBOMCharsetName() : UTF_8.name());
+        this.in = in;
+        this.charset = Charset.forName(first.hasBOM() ? first.getBOMCharsetName() : UTF_8.name());
         // An exception of the decoder would not tell the line. So invalid bytes become a zero, which text never has.
         this.reader = new InputStreamReader(
-                bytes,
+                new SequenceInputStream(first, CloseShieldInputStream.wrap(in)),
                 charset.newDecoder().onMalformedInput(CodingErrorAction.REPLACE).replaceWith("\0"));
     }
 
@@ -131,6 +137,6 @@ public final class TextInput extends InputStream {
 
     @Override
     public void close() throws IOException {
-        reader.close();
+        in.close();
     }
 }

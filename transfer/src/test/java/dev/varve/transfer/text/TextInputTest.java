@@ -15,6 +15,7 @@ import java.io.SequenceInputStream;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.apache.commons.io.input.BrokenInputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -53,6 +54,14 @@ class TextInputTest {
 
             assertThat(new TextInput("it", pipe).readAll(100)).isEqualTo("a,é");
         }
+    }
+
+    @Test
+    void aFirstLineAsShortAsAMarkArrivesWithoutFurtherInput() throws IOException {
+        InputStream waiting = new BrokenInputStream(() -> new IOException("a pipe would block here"));
+        InputStream pipe = new SequenceInputStream(new ByteArrayInputStream("ls\n".getBytes(UTF_8)), waiting);
+
+        assertThat(new TextInput("it", pipe).readNBytes(3)).asString(UTF_8).isEqualTo("ls\n");
     }
 
     @Test
