@@ -4,6 +4,9 @@ import dev.varve.protocol.TextEncoding;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.Reader;
+import java.io.StringWriter;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,12 +43,10 @@ final class Authorities {
         }
     }
 
-    private static List<Certificate> read(Path file) throws IOException {
+    static List<Certificate> read(Path file) throws IOException {
         List<Certificate> found = new ArrayList<>();
         CertificateException cause;
-        byte[] bytes = Files.readAllBytes(file);
-        String text = TextEncoding.decode(bytes); // Without a byte order mark; null for a binary certificate.
-        try (InputStream in = new ByteArrayInputStream(text == null ? bytes : text.getBytes(StandardCharsets.UTF_8))) {
+        try (InputStream in = new ByteArrayInputStream(text(file).getBytes(StandardCharsets.UTF_8))) {
             CertificateFactory factory = CertificateFactory.getInstance("X.509");
             while (true) {
                 found.add(factory.generateCertificate(in));
@@ -57,5 +58,20 @@ final class Authorities {
             throw new IOException("there is no certificate (PEM) in " + file, cause);
         }
         return found;
+    }
+
+    private static String text(Path file) throws IOException {
+        byte[] bytes = Files.readAllBytes(file);
+        TextEncoding encoding = TextEncoding.of(bytes, bytes.length);
+        try (Reader reader = encoding.reader(bytes, bytes.length)) {
+            StringWriter text = new StringWriter();
+            reader.transferTo(text);
+            return text.toString();
+        } catch (CharacterCodingException e) {
+            throw new IOException(
+                    file + " is not valid " + encoding.charset() + ". Save it as UTF-8. If it is a binary"
+                            + " certificate, convert it to PEM with 'openssl x509 -inform DER'",
+                    e);
+        }
     }
 }

@@ -1,8 +1,5 @@
 package dev.varve.protocol;
 
-import java.io.ByteArrayInputStream;
-import java.io.InputStreamReader;
-import java.io.Reader;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
@@ -73,12 +70,8 @@ final class JsonBody {
     private static <T> T read(
             JsonFactory factory, byte[] body, int length, String remedy, Function<JsonParser, T> reader) {
         TextEncoding encoding = TextEncoding.of(body, length);
-        int from = encoding.markBytes();
         // The parser gets characters, because it would guess the encoding of bytes.
-        Reader characters = new InputStreamReader(
-                new ByteArrayInputStream(body, from, length - from),
-                encoding.charset().newDecoder());
-        try (JsonParser parser = factory.createParser(ObjectReadContext.empty(), characters)) {
+        try (JsonParser parser = factory.createParser(ObjectReadContext.empty(), encoding.reader(body, length))) {
             return reader.apply(parser);
         } catch (StreamConstraintsException e) {
             throw new ProblemException(

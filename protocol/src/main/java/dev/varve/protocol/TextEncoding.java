@@ -1,10 +1,10 @@
 package dev.varve.protocol;
 
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
+import java.io.ByteArrayInputStream;
+import java.io.InputStreamReader;
+import java.io.Reader;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The encoding of a text that a person has saved: UTF-8, with or without a byte order mark, or UTF-16 with one. JSON
@@ -19,7 +19,7 @@ public record TextEncoding(Charset charset, int markBytes) {
     private static final int UTF_8_MARK_BYTES = 3;
 
     /** Returns the encoding of a text that begins with the first {@code length} of these bytes. */
-    static TextEncoding of(byte[] bytes, int length) {
+    public static TextEncoding of(byte[] bytes, int length) {
         int first = length < 2 ? 0 : (bytes[0] & 0xFF) << 8 | (bytes[1] & 0xFF);
         return switch (first) {
             case 0xFEFF -> new TextEncoding(StandardCharsets.UTF_16BE, 2);
@@ -31,16 +31,9 @@ public record TextEncoding(Charset charset, int markBytes) {
         };
     }
 
-    /** Returns the text of a small file, or null if the bytes are not valid in their encoding. */
-    public static @Nullable String decode(byte[] bytes) {
-        TextEncoding encoding = of(bytes, bytes.length);
-        try {
-            return encoding.charset
-                    .newDecoder()
-                    .decode(ByteBuffer.wrap(bytes).position(encoding.markBytes))
-                    .toString();
-        } catch (CharacterCodingException e) {
-            return null;
-        }
+    /** Returns a reader of the text, which throws a {@code CharacterCodingException} at an invalid byte. */
+    public Reader reader(byte[] bytes, int length) {
+        return new InputStreamReader(
+                new ByteArrayInputStream(bytes, markBytes, length - markBytes), charset.newDecoder());
     }
 }

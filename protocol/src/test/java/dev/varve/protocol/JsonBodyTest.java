@@ -34,7 +34,6 @@ class JsonBodyTest {
         assertThat(UserJson.parse(("\uFEFF" + USER).getBytes(charset), "ann", Set.of())
                         .rights())
                 .containsExactly(new UserRight("read", "ü😀"));
-        assertThat(TextEncoding.decode("\uFEFFü".getBytes(charset))).isEqualTo("ü");
     }
 
     @Test
@@ -53,7 +52,6 @@ class JsonBodyTest {
                     .isInstanceOfSatisfying(
                             ProblemException.class,
                             e -> assertThat(e.problem().detail()).isEqualTo("The body is not UTF-16LE."));
-            assertThat(TextEncoding.decode(body)).isNull();
         }
     }
 }
