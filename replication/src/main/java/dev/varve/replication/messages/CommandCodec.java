@@ -12,7 +12,6 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
-import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
@@ -68,9 +67,7 @@ public final class CommandCodec {
     public static BodyWriter write(Forwarded forwarded) {
         Command command = forwarded.command();
         List<Condition> conditions = command.conditions();
-        List<Mutation> mutations = command.deletesAll()
-                ? List.of(new Mutation.DeleteRange(KeyRange.all()))
-                : command.changes().mutations();
+        List<Mutation> mutations = command.changes().mutations();
         BodyWriter out = new BodyWriter(Math.toIntExact(256 + command.sizeBytes()))
                 .i32(forwarded.timeoutMillis())
                 .u16(conditions.size());
@@ -179,7 +176,7 @@ public final class CommandCodec {
         }
         long floor = in.hasMore() ? revision(in) : 0;
         Command sent = write.command(sender);
-        // The only plain change of a transaction repeats, for older nodes, that an operation deletes all keys.
+        // A node of 0.6.0 repeats an operation that deletes all keys as a plain change of the transaction.
         WriteBatch changes = transaction == null ? sent.changes() : new WriteBatch();
         return new Forwarded(
                 timeoutMillis,

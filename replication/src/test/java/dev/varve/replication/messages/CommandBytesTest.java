@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Pins the bytes of every kind of condition, change, operation and answer, and the fingerprints that stores remember.
- * Released nodes read and write these bytes, so the bytes in the golden file never change.
+ * Released nodes read and write these bytes, so their meaning never changes.
  */
 class CommandBytesTest {
 
@@ -43,6 +43,17 @@ class CommandBytesTest {
         StringBuilder lines = new StringBuilder();
         found.forEach((name, hex) -> lines.append(name).append(": ").append(hex).append('\n'));
         assertThat(lines.toString()).isEqualTo(Files.readString(Path.of("src/test/resources/golden/commands.txt")));
+    }
+
+    @Test
+    void theRangeThatVersion060AddsToADeleteOfAllKeysIsIgnored() {
+        byte[] sent = HexFormat.of()
+                .parseHex("050000000000020000000300000602000000090601006b0100000000000000000900"
+                        + "616e6f6e796d6f757300000000000000000000000000000000e80300000100000003");
+
+        assertThat(CommandCodec.decode(sent, Decoder.NONE).command())
+                .usingRecursiveComparison()
+                .isEqualTo(Commands.transact(1000, new Operation.DeleteAll(), new Operation.Add(K, 1)));
     }
 
     private void writes() {
