@@ -213,7 +213,7 @@ groups:
   - name: varve-backups
     rules:
       # An old backup is enough while the log archive continues it. A time of the future counts as old. The part after
-      # `or` covers a job without a repository, unless the metric without that label shows a recent backup.
+      # `or` covers a job without a repository.
       - alert: VarveBackupTooOld
         expr: |
           (
@@ -221,8 +221,7 @@ groups:
             unless abs(time() - max by (job, repository) (varve_repository_archive_timestamp_seconds))
               <= max by (job, repository) (varve_repository_archive_age_limit_seconds)
           )
-          or (count by (job) (varve_build_info) unless on (job) varve_repository_backup_timestamp_seconds
-            unless on (job) time() - max_over_time(varve_backup_timestamp_seconds[1d]) <= 26 * 3600)
+          or (count by (job) (varve_build_info) unless on (job) varve_repository_backup_timestamp_seconds)
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -234,8 +233,7 @@ groups:
         expr: |
           abs(time() - max by (job, repository) (varve_repository_archive_timestamp_seconds))
             > max by (job, repository) (varve_repository_archive_age_limit_seconds)
-          or (count by (job) (varve_build_info) unless on (job) varve_repository_archive_timestamp_seconds
-            unless on (job) time() - max_over_time(varve_archive_timestamp_seconds[1d]) <= 300)
+          or (count by (job) (varve_build_info) unless on (job) varve_repository_archive_timestamp_seconds)
         for: 1m
         labels: {severity: warning}
         annotations:

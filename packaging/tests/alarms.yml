@@ -146,15 +146,13 @@ tests:
         exp_samples:
           - {labels: '{job="forgotten"}', value: 1}
 
-  - name: nodes of 0.3.0 are judged by their own metrics, and a time of the future counts as old
+  - name: a job without a repository fires, and a time of the future counts as old
     interval: 1m
     input_series:
-      - {series: 'varve_build_info{job="older", instance="a"}', values: 1x20}
-      - {series: 'varve_backup_timestamp_seconds{job="older", instance="a"}', values: 0x3 stale} # Lost in a restart.
-      - {series: 'varve_archive_timestamp_seconds{job="older", instance="a"}', values: 0+60x20}
-      - {series: 'varve_build_info{job="stopped", instance="b"}', values: 1x20}
-      - {series: 'varve_backup_timestamp_seconds{job="stopped", instance="b"}', values: -99000x20}
-      - {series: 'varve_archive_timestamp_seconds{job="stopped", instance="b"}', values: 0x20}
+      - {series: 'varve_build_info{job="dropped", instance="a"}', values: 1x20}
+      - {series: 'varve_backup_timestamp_seconds{job="dropped", instance="a"}', values: 0x3 stale}
+      - series: 'varve_repository_backup_timestamp_seconds{job="dropped", instance="a", repository="/a"}'
+        values: 0x3 stale
       - series: 'varve_repository_backup_timestamp_seconds{job="ahead", instance="c", repository="/a"}'
         values: 9000000x20
       - series: 'varve_repository_archive_timestamp_seconds{job="ahead", instance="c", repository="/a"}'
@@ -165,7 +163,7 @@ tests:
       - expr: count by (job) (ALERTS{alertname=~"Varve(Backup|Archive)TooOld", alertstate="firing"})
         eval_time: 20m
         exp_samples:
-          - {labels: '{job="stopped"}', value: 2}
+          - {labels: '{job="dropped"}', value: 2}
           - {labels: '{job="ahead"}', value: 2}
 
   - name: each alarm of shards fires, but not for elections, short jobs, or nodes that each have their busy shard
