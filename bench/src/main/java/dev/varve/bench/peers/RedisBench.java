@@ -185,7 +185,7 @@ public final class RedisBench implements Callable<Integer> {
             names = "--older",
             paramLabel = "LAUNCHER",
             description = "The launcher 'varve' of an older build, which then takes part in 'strings',"
-                    + " 'replicated' and 'cold'.")
+                    + " 'collections', 'replicated' and 'cold'.")
     private @Nullable Path older;
 
     @Mixin

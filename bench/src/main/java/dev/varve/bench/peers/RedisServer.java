@@ -34,13 +34,9 @@ enum RedisServer {
         return this == VARVE || this == OLDER;
     }
 
-    /** Version 0.2.0 has no collections. BullMQ trims streams with {@code MAXLEN ~}, which Kvrocks refuses. */
+    /** BullMQ trims streams with {@code MAXLEN ~}, which Kvrocks refuses. */
     boolean runs(RedisWorkload workload) {
-        return switch (this) {
-            case VARVE, VALKEY -> true;
-            case OLDER -> !RedisWorkload.COLLECTIONS.contains(workload);
-            case KVROCKS -> !workload.isBullMq();
-        };
+        return this != KVROCKS || !workload.isBullMq();
     }
 
     /** Returns the command that starts the server with its default memory. */
