@@ -7,8 +7,8 @@
  * has all families. {@link dev.varve.redis.RedisCall} makes an operation of a command, with the encoded reply as its
  * result. On the leader, {@link dev.varve.redis.RedisNode} decodes the calls that other nodes forward.
  *
- * <p>Commands on strings and whole keys first become a {@link dev.varve.redis.Plan} of operations, which older nodes
- * understand too. A {@link dev.varve.redis.Task} offers both forms.
+ * <p>Commands on strings and whole keys first become a {@link dev.varve.redis.Plan} of operations, which a node can
+ * apply itself or turn into plain changes. A {@link dev.varve.redis.Task} offers both forms.
  *
  * <p>A {@link dev.varve.redis.Database} is a prefix of keys. {@link dev.varve.redis.Arguments#key} adds it.
  *

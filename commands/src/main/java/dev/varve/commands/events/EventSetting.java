@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A value of Redis's {@code notify-keyspace-events}. Immutable.
  *
- * <p>Version 0.3 accepts the letters {@code gxKE}, and sends {@code del} and {@code expired} whatever they are. So a
- * value with only these letters adds events, and takes none away.
+ * <p>The basic events {@code del} and {@code expired} are sent by default. A value with only the letters {@code gxKE}
+ * adds events, and takes none away.
  */
 public final class EventSetting {
 
@@ -82,12 +82,12 @@ public final class EventSetting {
         return letters.replace(ALL, "A");
     }
 
-    /** Returns the answer of {@code CONFIG GET}. For a basic value, that is the answer of version 0.3. */
+    /** Returns the answer of {@code CONFIG GET}. It is the same for all basic values. */
     public String shown() {
         return isBasic() ? BASIC_LETTERS : text();
     }
 
-    /** Returns whether version 0.3 accepts this value. */
+    /** Returns whether this value has only letters of {@code gxKE}. */
     public boolean isBasic() {
         return letters.chars().allMatch(letter -> BASIC_LETTERS.indexOf(letter) >= 0);
     }

@@ -68,7 +68,7 @@ public enum KeyEvent {
     EXPIRED('x'),
     EVICTED('e'),
     NEW('n'),
-    /** The {@code del} that version 0.3 sends for the source of {@code RENAME} and {@code MOVE}. It has no class. */
+    /** The basic event {@code del} for the source of {@code RENAME} and {@code MOVE}. It has no class. */
     DEL_OF_SOURCE(' ');
 
     final char letter;

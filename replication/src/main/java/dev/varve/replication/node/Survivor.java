@@ -161,7 +161,7 @@ public record Survivor(
         if (!last.equals(descriptor)) {
             return out.i64(frozenTerm).longBytes(last.encode()).i64(splitMicros).bytes();
         }
-        return (frozenTerm == 0 ? out : out.i64(frozenTerm)).bytes(); // Only from level 9 on.
+        return (frozenTerm == 0 ? out : out.i64(frozenTerm)).bytes();
     }
 
     /** Reads what {@link #encode} has written. Throws an {@link IllegalArgumentException} if it is invalid. */

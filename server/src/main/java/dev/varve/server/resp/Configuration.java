@@ -67,7 +67,7 @@ final class Configuration {
             Supplier<EventSetting> events,
             Supplier<Tracking> tracking) {
         settings.put("appendonly", new Setting(() -> "yes", wanted -> {
-            throw unchangeable("appendonly"); // Also "yes", as in version 0.2.
+            throw unchangeable("appendonly"); // Also "yes".
         }));
         fixed("appendfsync", "always");
         fixed("cluster-enabled", options.cluster() ? "yes" : "no");

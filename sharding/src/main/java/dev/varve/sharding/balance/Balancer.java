@@ -233,8 +233,8 @@ public final class Balancer {
                     "'" + full.name + "' has " + full.held + " replicas, and splits stop at "
                             + full.capacity.splitLimit() + ". "
                             + (blamed
-                                    ? empties + " of them are empty"
-                                            + ". The balancer merges unpinned ones after three rests, and 'varve shards merge' does so at once. "
+                                    ? empties + " of them are empty. The balancer merges unpinned ones after three"
+                                            + " rests, and 'varve shards merge' does so at once. "
                                     : "")
                             + retiredOn(List.of(full)) + "Add a node, or raise a small --memory.");
         } else if (!rests(shard, full)) {

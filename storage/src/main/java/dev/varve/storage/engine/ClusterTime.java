@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets cluster time jump forward over the time in which nobody led, on a node that {@linkplain ClusterClock#lead leads}
- * it. Below {@link ClusterLevel#USERS} it never jumps, because older nodes do not report their wall clocks.
+ * it. Below {@link ClusterLevel#USERS} it stands still instead, and jumps once when the level rises.
  */
 public final class ClusterTime {
 
