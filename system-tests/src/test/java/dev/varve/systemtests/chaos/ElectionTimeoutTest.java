@@ -16,6 +16,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -61,7 +62,11 @@ class ElectionTimeoutTest {
                         Stream.concat(arguments.stream(), Stream.of("--election-timeout=" + timeouts.get(name)))
                                 .toList())
                 : plain.command(name, jvm, arguments);
-        cluster = new ClusterProcesses(directory, NAMES, List.of("--memory=256MiB", "--reads=lease"), network, starter);
+        List<String> options = new ArrayList<>(List.of("--memory=256MiB", "--reads=lease"));
+        if (older != null) {
+            options.add("--max-level=9"); // Otherwise the older node could not join.
+        }
+        cluster = new ClusterProcesses(directory, NAMES, options, network, starter);
         cluster.start().awaitCaughtUp();
     }
 
