@@ -72,6 +72,9 @@ class RestoreShardsPageTest {
     private final List<AutoCloseable> running = new ArrayList<>();
     private ClusterProcesses cluster;
 
+    /** A new cluster waits for all of its peers, so the old one must not list the fourth machine. */
+    private boolean isFounded;
+
     @BeforeEach
     void prepare() throws IOException {
         String page = Files.readString(PAGE);
@@ -90,6 +93,7 @@ class RestoreShardsPageTest {
     private List<String> server(String name, List<String> jvm, List<String> arguments) {
         String options = String.join(" ", arguments.subList(1, arguments.size()))
                 .replace(" --bootstrap", "")
+                .replaceFirst(",n4=\\S+", isFounded ? "$0" : "")
                 .replaceAll(" ?--([a-z-]+)[ =](\\S+)", "$1: $2\n");
         try {
             Path file = Files.createTempFile(directory, name, ".yaml");
@@ -156,6 +160,7 @@ class RestoreShardsPageTest {
             cluster.node(name).launch();
         }
         OLD.forEach(name -> cluster.node(name).awaitReady());
+        isFounded = true;
         succeed("shards enable --yes");
         succeed("shards keep bull:");
         succeed("shards split orders/5");
