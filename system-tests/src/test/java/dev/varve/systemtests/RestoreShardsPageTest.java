@@ -24,6 +24,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -72,8 +73,8 @@ class RestoreShardsPageTest {
     private final List<AutoCloseable> running = new ArrayList<>();
     private ClusterProcesses cluster;
 
-    /** A new cluster waits for all of its peers, so the old one must not list the fourth machine. */
-    private boolean isFounded;
+    /** The files of options, with their text once the old cluster exists. It must not wait for the fourth machine. */
+    private final Map<Path, String> laterOptions = new HashMap<>();
 
     @BeforeEach
     void prepare() throws IOException {
@@ -93,11 +94,11 @@ class RestoreShardsPageTest {
     private List<String> server(String name, List<String> jvm, List<String> arguments) {
         String options = String.join(" ", arguments.subList(1, arguments.size()))
                 .replace(" --bootstrap", "")
-                .replaceFirst(",n4=\\S+", isFounded ? "$0" : "")
                 .replaceAll(" ?--([a-z-]+)[ =](\\S+)", "$1: $2\n");
         try {
             Path file = Files.createTempFile(directory, name, ".yaml");
-            Files.writeString(file, options + "bootstrap: true\n");
+            laterOptions.put(file, options + "bootstrap: true\n");
+            Files.writeString(file, options.replaceFirst(",n4=\\S+", "") + "bootstrap: true\n");
             return Program.command(jvm, List.of("server", "--config", file.toString()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -160,7 +161,9 @@ class RestoreShardsPageTest {
             cluster.node(name).launch();
         }
         OLD.forEach(name -> cluster.node(name).awaitReady());
-        isFounded = true;
+        for (Map.Entry<Path, String> options : laterOptions.entrySet()) {
+            Files.writeString(options.getKey(), options.getValue());
+        }
         succeed("shards enable --yes");
         succeed("shards keep bull:");
         succeed("shards split orders/5");
