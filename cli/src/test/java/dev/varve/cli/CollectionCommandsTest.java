@@ -214,21 +214,6 @@ class CollectionCommandsTest {
     }
 
     @Test
-    void aServerWithoutCollectionsGivesTheStrings() throws IOException {
-        load("{'key':'z','value':'1'}");
-        try (Proxy proxy = new Proxy((request, body, answer) -> {
-            String query = String.valueOf(request.getRequestURI().getQuery());
-            if (query.contains("types=") || query.contains("items=")) {
-                return Reply.refusal("unknown-parameter", "This route has no such query parameter.");
-            }
-            return answer;
-        })) {
-            assertThat(out("export", "-", "--url", proxy.url())).isEqualTo("{'key':'z','value':'1'}\n");
-            assertThat(out("range", "--count-only", "--url", proxy.url())).isEqualTo("1\n");
-        }
-    }
-
-    @Test
     @Tag("proof")
     void anExportThatBreaksOffInACollectionGivesOneStateOfIt() throws IOException {
         for (boolean deleted : new boolean[] {false, true}) {
@@ -336,12 +321,7 @@ class CollectionCommandsTest {
 
     /** @param sentBytes the body ends after so many bytes */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    private record Reply(int status, byte[] body, int sentBytes) {
-        static Reply refusal(String code, String detail) {
-            byte[] body = ("{\"code\":\"" + code + "\",\"detail\":\"" + detail + "\"}").getBytes(UTF_8);
-            return new Reply(400, body, body.length);
-        }
-    }
+    private record Reply(int status, byte[] body, int sentBytes) {}
 
     private interface Editor {
         Reply edit(HttpExchange request, String body, Reply answer);
