@@ -182,8 +182,8 @@ final class ExpiryTest {
 
     @Test
     void anOverdueKeyExpiresBeforeAPlainWriteReplacesIt() {
+        sequencer.expiry().close(); // First, so that the thread never runs. It would delete the key itself.
         sequencer.expiry().start();
-        sequencer.expiry().close(); // The thread would delete the key first.
         List<Command> writes = List.of(
                 Commands.put(A, ONE),
                 Commands.write(new WriteBatch().delete(A)),
