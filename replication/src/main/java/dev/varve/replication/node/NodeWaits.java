@@ -30,7 +30,7 @@ public record NodeWaits(
             StateMachine state = replica.store().state();
             return new NodeWaits(
                     state.log().diskWaits().during(fromNanos, toNanos),
-                    state.pacingWaits().during(fromNanos, toNanos),
+                    state.pacer().waits().during(fromNanos, toNanos),
                     replica.groupWaits(fromNanos, toNanos));
         } catch (StoreException e) { // The store is being replaced.
             return NONE;

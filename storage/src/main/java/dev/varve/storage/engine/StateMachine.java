@@ -26,7 +26,6 @@ import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileDeleter;
-import dev.varve.storage.io.WaitLog;
 import dev.varve.storage.log.GroupCommit;
 import dev.varve.storage.log.IdleMark;
 import dev.varve.storage.log.Log;
@@ -327,9 +326,9 @@ public final class StateMachine implements Closeable {
         pacer.pace(bytes);
     }
 
-    /** Returns when {@link #pace} has delayed writers. */
-    public WaitLog pacingWaits() {
-        return pacer.waits();
+    /** Returns the throttle for writers. */
+    public WritePacer pacer() {
+        return pacer;
     }
 
     /** Makes everything that has been applied visible. May then wait for the flush of any store of the node. */

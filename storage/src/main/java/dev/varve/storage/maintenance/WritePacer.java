@@ -20,6 +20,9 @@ import org.slf4j.LoggerFactory;
  * the debt stops growing. Each writer reserves time for its bytes on a common time line, and waits until that time is
  * over.
  *
+ * <p>A single server calls {@link #pace}. The leader of a cluster must not block, and also heeds the debts of other
+ * replicas. It calls {@link #delayNanos} and {@link #recordDelay}, and holds back the writes itself.
+ *
  * <p>Thread-safe. A waiting thread should hold no lock that readers need.
  */
 public final class WritePacer {
@@ -56,6 +59,7 @@ public final class WritePacer {
     private final LongAdder flushNanos = new LongAdder();
     private final LongAdder mergeNanos = new LongAdder();
     private final LongAdder spaceNanos = new LongAdder();
+    private final LongAdder replicaNanos = new LongAdder();
 
     /** When a writer was last delayed because of merges or collection. */
     private volatile long waitedNanos;
@@ -101,31 +105,63 @@ public final class WritePacer {
 
     /** Returns the delay of a write, and records it with its reason. */
     long reserve(long bytes) {
+        double debt = debt();
+        long nanos = debt > 0 ? delayNanos(bytes, debt) : 0;
+        if (nanos > 0) {
+            recordDelay(nanos, 0);
+        }
+        return nanos;
+    }
+
+    /** Returns how far this store is behind: the largest of its three debts. Never blocks. */
+    public double debt() {
+        return Math.max(Math.max(flushDebt.getAsDouble(), mergeDebt.getAsDouble()), spaceDebt.getAsDouble());
+    }
+
+    /**
+     * Returns the {@link #debt} for a leader on another node, which delays the writers. They then count as
+     * {@linkplain #waitsForMerges waiting} here too.
+     */
+    public double reportDebt() {
+        double debt = debt();
+        if (debt > 0 && debt > flushDebt.getAsDouble()) {
+            waitedNanos = ticker.nanos();
+        }
+        return debt;
+    }
+
+    /**
+     * Records that writers wait from now on, with the largest debt as the reason.
+     *
+     * @param replicaDebt how far the other replicas of the store are behind
+     */
+    public void recordDelay(long nanos, double replicaDebt) {
         double flush = flushDebt.getAsDouble();
         double merge = mergeDebt.getAsDouble();
         double space = spaceDebt.getAsDouble();
-        double debt = Math.max(Math.max(flush, merge), space);
-        long nanos = debt > 0 ? delayNanos(bytes, debt) : 0;
-        if (nanos > 0) {
-            LongAdder reason = debt == flush ? flushNanos : debt == merge ? mergeNanos : spaceNanos;
-            reason.add(nanos);
-            long now = ticker.nanos();
-            if (debt != flush) {
-                waitedNanos = now;
-            }
-            waits.add(now, now + nanos);
-            if (isLogDue(now, nanos)) {
-                log.accept("writes are throttled to %d MiB a second %s"
-                        .formatted(
-                                Math.round(TimeLine.between(FASTEST, SLOWEST, debt) / (1 << 20)),
-                                debt == flush
-                                        ? "(flush): writing memtables to disk is behind"
-                                        : debt == merge
-                                                ? "(merge): merging tables is behind"
-                                                : "(space): freeing the space of old values is behind"));
-            }
+        double debt = Math.max(Math.max(flush, merge), Math.max(space, replicaDebt));
+        long now = ticker.nanos();
+        String reason;
+        if (debt == flush) {
+            flushNanos.add(nanos);
+            reason = "(flush): writing memtables to disk is behind";
+        } else if (debt == merge) {
+            mergeNanos.add(nanos);
+            waitedNanos = now;
+            reason = "(merge): merging tables is behind";
+        } else if (debt == space) {
+            spaceNanos.add(nanos);
+            waitedNanos = now;
+            reason = "(space): freeing the space of old values is behind";
+        } else {
+            replicaNanos.add(nanos);
+            reason = "(replica): other nodes are behind";
         }
-        return nanos;
+        waits.add(now, now + nanos);
+        if (isLogDue(now, nanos)) {
+            log.accept("writes are throttled to %d MiB a second %s"
+                    .formatted(Math.round(TimeLine.between(FASTEST, SLOWEST, debt) / (1 << 20)), reason));
+        }
     }
 
     private synchronized boolean isLogDue(long nowNanos, long delayNanos) {
@@ -138,8 +174,8 @@ public final class WritePacer {
         return true;
     }
 
-    /** How long a write should wait now. Reserves its time on the time line. */
-    long delayNanos(long bytes, double debt) {
+    /** How long a write should wait now, with a debt above 0. Reserves its time on the time line. Never blocks. */
+    public long delayNanos(long bytes, double debt) {
         double rate = TimeLine.between(FASTEST, SLOWEST, debt);
         return bytes <= SMALL_BYTES ? time.take(bytes, rate, SMALL_WAIT_NANOS) : time.take(bytes, rate);
     }
@@ -167,5 +203,10 @@ public final class WritePacer {
     /** How long writers were delayed because collection was behind. */
     long spaceNanos() {
         return spaceNanos.sum();
+    }
+
+    /** How long writers were delayed because other replicas were behind. */
+    public long replicaNanos() {
+        return replicaNanos.sum();
     }
 }

@@ -131,6 +131,26 @@ class WritePacerTest {
     }
 
     @Test
+    void aDelayCountsForOtherReplicasOnlyIfTheirDebtIsTheLargest() {
+        spaceDebt = 0.5;
+        pacer.recordDelay(7, 0.6);
+        assertThat(pacer.waitsForMerges()).isFalse();
+        pacer.recordDelay(11, 0.4);
+        assertThat(pacer.replicaNanos()).isEqualTo(7);
+        assertThat(pacer.spaceNanos()).isEqualTo(11);
+    }
+
+    @Test
+    void writersOfAnotherNodeWaitForMergesOnceSuchADebtIsReported() {
+        flushDebt = 0.3;
+        assertThat(pacer.reportDebt()).isEqualTo(0.3);
+        assertThat(pacer.waitsForMerges()).isFalse();
+        mergeDebt = 0.4;
+        assertThat(pacer.reportDebt()).isEqualTo(0.4);
+        assertThat(pacer.waitsForMerges()).isTrue();
+    }
+
+    @Test
     void theLogNamesTheReasonOfLongDelaysOnceAMinute() {
         List<String> log = new ArrayList<>();
         WritePacer logging = new WritePacer(() -> now, () -> flushDebt, () -> mergeDebt, () -> spaceDebt, log::add);
