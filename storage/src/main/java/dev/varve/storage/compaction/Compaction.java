@@ -8,11 +8,18 @@ import java.util.stream.Stream;
  * A choice of tables to merge: into the next level, within level 0, or one table to rewrite in its level.
  *
  * @param level the level of the upper tables; the lower ones are in the next level
- * @param upper tables of level 0, newest first; or neighbours of another level, by key
+ * @param upper tables of level 0, newest first; or tables of another level, by key, which are neighbours unless
+ *     they are moved
  * @param lower the tables of the next level that overlap them, by key
  * @param target the level of the result
+ * @param joins whether the upper tables are merged with each other although they could be moved
  */
-public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower, int target) {
+public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower, int target, boolean joins) {
+
+    /** Creates a merge into a given level. */
+    public Compaction(int level, List<TableInfo> upper, List<TableInfo> lower, int target) {
+        this(level, upper, lower, target, false);
+    }
 
     /** Creates a merge into the next level. */
     public Compaction(int level, List<TableInfo> upper, List<TableInfo> lower) {
@@ -27,6 +34,11 @@ public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower
     /** Creates a merge of neighbours in level 0, newest first, into one table of level 0. */
     static Compaction gathering(List<TableInfo> tables) {
         return new Compaction(0, List.copyOf(tables), List.of(), 0);
+    }
+
+    /** Creates a merge of small neighbours into one table of the next level, in which they overlap nothing. */
+    static Compaction joining(int level, List<TableInfo> tables) {
+        return new Compaction(level, List.copyOf(tables), List.of(), level + 1, true);
     }
 
     /** True if a table is rewritten in its own level. */
@@ -45,6 +57,7 @@ public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower
      */
     public boolean isMove() {
         return target > level
+                && !joins
                 && lower.isEmpty()
                 && (level > 0 || upper.size() == 1)
                 && upper.stream().allMatch(table -> table.rangeTombstones() == 0);
@@ -61,6 +74,10 @@ public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower
     }
 
     static long sizeBytes(List<TableInfo> tables) {
-        return tables.stream().mapToLong(TableInfo::sizeBytes).sum();
+        long bytes = 0;
+        for (int i = 0; i < tables.size(); i++) {
+            bytes += tables.get(i).sizeBytes();
+        }
+        return bytes;
     }
 }

@@ -10,29 +10,31 @@ import org.jspecify.annotations.Nullable;
 /**
  * Chooses the tables to merge next, from sizes and key ranges alone.
  *
- * <p>Sizes are measured in units. A unit is what one flush writes, estimated by the largest existing table.
+ * <p>Level 0 is due when it has {@value #YOUNG_TABLES} tables. Another level is due when it reaches its limit, which is
+ * usually its {@linkplain LevelSizes target}. But a level may be far above its target after an upgrade, or after
+ * deletes have emptied the last level. So from level 2 on, a limit starts at the size of its level, and falls by at most
+ * one unit with each flush. The excess is then merged along with the writes, and not all at once.
  *
- * <ul>
- * <li>Level 0 is due when it has {@value #YOUNG_TABLES} tables.
- * <li>Level 1 is due when it exceeds {@value #YOUNG_TABLES} units, or {@value #LONE_UNITS} units while all levels below
- * are empty. So a small store has one sorted run besides level 0.
- * <li>Each level below is due at {@value #GROWTH} times the limit of the level above. The last level has no limit.
- * </ul>
+ * <p>Moves come first, since they only edit the manifest. A level that has reached its target moves all tables that
+ * overlap nothing in the next level. That is also how a store gets one more level: each level moves down as a whole.
  *
- * <p>The level that exceeds its limit by the largest factor is merged first. From level 0 all tables are merged. From
+ * <p>Then the level that exceeds its limit by the largest factor is merged. From level 0 all tables are merged. From
  * another level one table is merged: one with mostly tombstones, so that what it hides is dropped soon; otherwise the
  * one with the least overlap in the next level relative to its own size. So no merge takes long, and other merges that
- * become due do not wait.
+ * become due do not wait. Keys that are written in order never overlap. Their tables are joined once, when they reach a
+ * level whose tables are {@value #JOIN_RATIO} times as large.
  *
  * <p>Several merges may run at once. Each avoids the tables of the others. Two merges without a common table write
  * disjoint key ranges, since each includes all tables that it overlaps in its target level.
+ *
+ * <p>Thread-safe.
  */
 public final class CompactionPicker {
 
     /** Number of levels, level 0 included. */
     public static final int LEVELS = 7;
 
-    /** The number of tables that makes level 0 due, and the limit of level 1 in units. */
+    /** The number of tables that makes level 0 due, and the smallest target of level 1 in units. */
     public static final int YOUNG_TABLES = 8;
 
     /**
@@ -40,23 +42,17 @@ public final class CompactionPicker {
      */
     private static final int GATHERED_TABLES = 4;
 
-    /** The limit of level 1 in units while all levels below are empty. */
-    static final int LONE_UNITS = 16;
+    /** Neighbours are joined instead of moved if the tables of the next level are this many times as large. */
+    private static final int JOIN_RATIO = 6;
 
-    /** The limit of a level divided by that of the level above. */
-    static final int GROWTH = 8;
-
-    /** A table with mostly tombstones is merged first if it overlaps at most this many units in the next level. */
-    private static final int FIRST_UNITS = 16;
+    /** A table with mostly tombstones is merged first if it overlaps at most this many full tables of the next level. */
+    private static final int FIRST_TABLES = 18;
 
     /** A table with range tombstones counts as mostly tombstones up to a unit divided by this. */
     private static final int SMALL_DIVISOR = 4;
 
     /** When the store is idle, level 0 is merged if it overlaps at most this multiple of its own size. */
     private static final int IDLE_RATIO = 2;
-
-    /** A unit is at least the size of a flush divided by this. Otherwise tiny flushes would build many small levels. */
-    private static final int SMALLEST_UNIT = 32;
 
     /** From this backlog on, writers are slowed. Merges that keep up stay near {@value #YOUNG_TABLES}. */
     private static final int BACKLOG_FROM = 20;
@@ -72,9 +68,23 @@ public final class CompactionPicker {
 
     private final long tableBytes;
 
+    /** For each level from level 2 on, the size that it may have whatever its target is. Replaced by each flush. */
+    private volatile double[] tolerated = new double[LEVELS];
+
     /** @param tableBytes largest usual size of a flush */
     public CompactionPicker(long tableBytes) {
         this.tableBytes = tableBytes;
+        Arrays.fill(tolerated, 2, LEVELS, Double.MAX_VALUE);
+    }
+
+    /** Reports a flush, which brings the limits closer to the targets. Called by one thread at a time. */
+    public void flushed(List<List<TableInfo>> levels) {
+        LevelSizes sizes = sizes(levels);
+        double[] next = tolerated.clone();
+        for (int level = 2; level < LEVELS; level++) {
+            next[level] = Math.min(limit(level, sizes), (double) sizes.bytes(level)) - sizes.unit();
+        }
+        tolerated = next;
     }
 
     /** The largest usual size of a flush. */
@@ -90,13 +100,19 @@ public final class CompactionPicker {
      * @return null if nothing is due, or if what is due cannot be merged now
      */
     public @Nullable Compaction pick(List<List<TableInfo>> levels, Set<Long> held) {
-        long unit = unit(levels);
+        LevelSizes sizes = sizes(levels);
+        for (int level = LEVELS - 2; level > 0; level--) {
+            Compaction move = sizes.bytes(level) >= sizes.targetBytes(level) ? move(level, levels, held, sizes) : null;
+            if (move != null) {
+                return move;
+            }
+        }
         Compaction best = null;
         double highest = 1;
         for (int level = 0; level < LEVELS - 1; level++) {
-            double score = score(level, levels, unit);
+            double score = score(level, levels, sizes);
             if (score >= highest) {
-                Compaction candidate = level == 0 ? young(levels, held) : cheapest(level, levels, held, unit);
+                Compaction candidate = level == 0 ? young(levels, held) : cheapest(level, levels, held, sizes);
                 if (candidate != null) {
                     highest = Math.nextUp(score);
                     best = candidate;
@@ -187,9 +203,9 @@ public final class CompactionPicker {
      * never stops writers, since a start with less memory lowers its limit at once.
      */
     public double backlog(List<List<TableInfo>> levels) {
-        long unit = unit(levels);
-        double units = (double) Compaction.sizeBytes(levels.get(1)) / unit;
-        return levels.getFirst().size() + Math.clamp(units - limitUnits(1, levels), 0, LEVEL_1_BACKLOG_MAX);
+        LevelSizes sizes = sizes(levels);
+        double excessUnits = (sizes.bytes(1) - limit(1, sizes)) / sizes.unit();
+        return levels.getFirst().size() + Math.clamp(excessUnits, 0, LEVEL_1_BACKLOG_MAX);
     }
 
     /** How far merging is behind, from 0 to 1, given a {@link #backlog}. */
@@ -208,42 +224,35 @@ public final class CompactionPicker {
     }
 
     private double highestScore(List<List<TableInfo>> levels) {
-        long unit = unit(levels);
+        LevelSizes sizes = sizes(levels);
         double highest = 0;
         for (int level = 0; level < LEVELS - 1; level++) {
-            highest = Math.max(highest, score(level, levels, unit));
+            highest = Math.max(highest, score(level, levels, sizes));
         }
         return highest;
     }
 
-    /**
-     * The size at which a merge starts a new table. It is a little less than a unit, so that merges do not increase the
-     * unit.
-     */
-    public long outputBytes(List<List<TableInfo>> levels) {
-        return unit(levels) * 7 / 8;
+    /** The size at which a merge into a level below level 0 starts a new table. */
+    public long outputBytes(List<List<TableInfo>> levels, int level) {
+        return sizes(levels).tableBytes(level);
     }
 
-    private long unit(List<List<TableInfo>> levels) {
-        long largest = levels.stream()
-                .flatMap(List::stream)
-                .mapToLong(TableInfo::sizeBytes)
-                .max()
-                .orElse(0);
-        return Math.clamp(largest, Math.max(1, tableBytes / SMALLEST_UNIT), tableBytes);
+    private LevelSizes sizes(List<List<TableInfo>> levels) {
+        return new LevelSizes(levels, tableBytes);
     }
 
-    private static double score(int level, List<List<TableInfo>> levels, long unit) {
+    private double score(int level, List<List<TableInfo>> levels, LevelSizes sizes) {
         if (level == 0) {
             return (double) levels.getFirst().size() / YOUNG_TABLES;
         }
-        return Compaction.sizeBytes(levels.get(level)) / (limitUnits(level, levels) * unit);
+        // A level that should be empty is due with any table, but no more urgent than a level 1 of that size.
+        double limit = limit(level, sizes);
+        return 1 + (sizes.bytes(level) - limit) / Math.max(limit, (double) YOUNG_TABLES * sizes.unit());
     }
 
-    /** The limit of a level below level 0. */
-    private static double limitUnits(int level, List<List<TableInfo>> levels) {
-        boolean lone = level == 1 && levels.subList(2, LEVELS).stream().allMatch(List::isEmpty);
-        return lone ? LONE_UNITS : YOUNG_TABLES * Math.pow(GROWTH, level - 1);
+    /** The limit of a level below level 0, in bytes. */
+    private double limit(int level, LevelSizes sizes) {
+        return Math.max(sizes.targetBytes(level), tolerated[level]);
     }
 
     /**
@@ -276,22 +285,65 @@ public final class CompactionPicker {
                 && Arrays.compareUnsigned(a.smallestKey(), b.largestKey()) <= 0;
     }
 
-    private static @Nullable Compaction cheapest(int level, List<List<TableInfo>> levels, Set<Long> held, long unit) {
-        Compaction best = null;
+    /** A move of all tables of a level that overlap nothing in the next level; null if there is none. */
+    private static @Nullable Compaction move(
+            int level, List<List<TableInfo>> levels, Set<Long> held, LevelSizes sizes) {
+        List<TableInfo> below = levels.get(level + 1);
+        long smallBytes = below.isEmpty() ? 0 : sizes.tableBytes(level + 1) / JOIN_RATIO;
+        List<TableInfo> moved = levels.get(level).stream()
+                .filter(table -> table.sizeBytes() > smallBytes
+                        && table.rangeTombstones() == 0
+                        && overlapping(table.smallestKey(), table.largestKey(), below)
+                                .isEmpty()
+                        && !held.contains(table.id()))
+                .toList();
+        return moved.isEmpty() ? null : new Compaction(level, moved, List.of());
+    }
+
+    private static @Nullable Compaction cheapest(
+            int level, List<List<TableInfo>> levels, Set<Long> held, LevelSizes sizes) {
+        List<TableInfo> tables = levels.get(level);
+        long outputBytes = sizes.tableBytes(level + 1);
+        int best = -1;
         double lowest = Double.MAX_VALUE;
-        for (TableInfo table : levels.get(level)) {
-            Compaction candidate = free(compaction(level, List.of(table), levels), held);
-            if (candidate != null) {
-                long lower = Compaction.sizeBytes(candidate.lower());
-                boolean first = hasLittleElse(table, unit) && lower > 0 && lower <= FIRST_UNITS * unit;
-                double ratio = first ? -1.0 / lower : (double) lower / table.sizeBytes();
-                if (ratio < lowest) {
-                    best = candidate;
-                    lowest = ratio;
-                }
+        for (int i = 0; i < tables.size(); i++) {
+            TableInfo table = tables.get(i);
+            List<TableInfo> lower = overlapping(table.smallestKey(), table.largestKey(), levels.get(level + 1));
+            long lowerBytes = Compaction.sizeBytes(lower);
+            boolean first =
+                    hasLittleElse(table, sizes.unit()) && lowerBytes > 0 && lowerBytes <= FIRST_TABLES * outputBytes;
+            double ratio = first ? -1.0 / lowerBytes : (double) lowerBytes / table.sizeBytes();
+            if (ratio < lowest && free(new Compaction(level, List.of(table), lower), held) != null) {
+                best = i;
+                lowest = ratio;
             }
         }
-        return best;
+        if (best < 0) {
+            return null;
+        }
+        List<TableInfo> upper = joinable(tables.subList(best, tables.size()), levels.get(level + 1), held, outputBytes);
+        return upper.size() > 1
+                ? Compaction.joining(level, upper)
+                : compaction(level, List.of(tables.get(best)), levels);
+    }
+
+    /** The first tables of a list, as far as they are small, fit into one table, and together overlap nothing below. */
+    private static List<TableInfo> joinable(
+            List<TableInfo> tables, List<TableInfo> below, Set<Long> held, long outputBytes) {
+        int count = 0;
+        long bytes = 0;
+        for (TableInfo table : tables) {
+            bytes += table.sizeBytes();
+            if (bytes > outputBytes
+                    || table.sizeBytes() > outputBytes / JOIN_RATIO
+                    || held.contains(table.id())
+                    || !overlapping(tables.getFirst().smallestKey(), table.largestKey(), below)
+                            .isEmpty()) {
+                break;
+            }
+            count++;
+        }
+        return tables.subList(0, count);
     }
 
     private static @Nullable Compaction free(Compaction candidate, Set<Long> held) {

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Carries out compactions that {@link Compactor} has chosen: merges the tables, puts the new ones in their place, and
@@ -100,6 +101,11 @@ final class CompactionRunner {
         private final long bytes;
         private int keys;
 
+        /** The tables for which {@link #urgency} was computed. */
+        private @Nullable Levels known;
+
+        private double urgency;
+
         Steps(Compaction merge, BooleanSupplier cancelled) {
             this.cancelled = cancelled;
             long entries = merge.inputs().mapToLong(TableInfo::entries).sum();
@@ -110,9 +116,14 @@ final class CompactionRunner {
         }
 
         @Override
+        @SuppressWarnings("ReferenceEquality") // Comparing all tables would cost as much as the cache saves.
         public boolean getAsBoolean() {
             if (++keys % KEYS == 0) {
-                double urgency = picker.urgency(versions.current().tables().infos());
+                Levels tables = versions.tables();
+                if (tables != known) {
+                    known = tables;
+                    urgency = picker.urgency(tables.infos());
+                }
                 // Another store's writers may be slowed until this merge ends its turn.
                 boolean awaited = work.merges.isAwaitedUrgently() || work.collections.isAwaitedUrgently();
                 work.pacer().pace(bytes, awaited ? 1 : Math.max(urgency, collector.debt()));

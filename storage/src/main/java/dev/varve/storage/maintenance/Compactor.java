@@ -161,6 +161,7 @@ public final class Compactor implements AutoCloseable {
 
     /** See {@link Flusher.FlushListener#flushed}. */
     void flushed(MergeResult written, double overwriting) {
+        picker.flushed(versions.tables().infos());
         collector.flushed(written, overwriting);
         collector.look(versions::tables);
         wake();

@@ -90,7 +90,7 @@ final class MergeBuilder {
                 null,
                 live,
                 live.rangeTombstones(),
-                picker.outputBytes(tables.infos()),
+                picker.outputBytes(tables.infos(), due.target()),
                 victims.get(),
                 cancelled,
                 removed);

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -57,7 +58,7 @@ class CompactionPickerTest {
     void nothingIsDueInAStoreWithFewTables() {
         assertThat(pick()).isNull();
         young(CompactionPicker.YOUNG_TABLES - 1, "a", "z");
-        add(1, "a", "z", CompactionPicker.LONE_UNITS * TABLE - 1);
+        add(1, "a", "z", LevelSizes.TOP_UNITS * TABLE - 1);
         assertThat(pick()).isNull();
     }
 
@@ -88,7 +89,7 @@ class CompactionPickerTest {
 
     @Test
     void aSmallStoreHasOneLevelBelowLevelZero() {
-        add(1, "a", "y", CompactionPicker.LONE_UNITS * TABLE - 1);
+        add(1, "a", "y", LevelSizes.TOP_UNITS * TABLE - 1);
         assertThat(pick()).isNull();
         TableInfo last = add(1, "z", "z", 1);
         assertThat(pick()).extracting(Compaction::level).isEqualTo(1);
@@ -135,11 +136,70 @@ class CompactionPickerTest {
     }
 
     @Test
-    void eachLevelMayBeEightTimesLargerThanTheOneAbove() {
-        add(2, "a", "z", 64 * TABLE - 1);
+    void aLevelMayHaveAnEighthOfTheNextOne() {
+        add(1, "a", "z", TABLE);
+        add(2, "a", "m", 50 * TABLE - 1);
+        add(3, "a", "z", 400 * TABLE);
+        picker.flushed(levels);
         assertThat(pick()).isNull();
-        add(2, "zz", "zzz", 1);
+        add(2, "n", "z", 1);
         assertThat(pick()).extracting(Compaction::level).isEqualTo(2);
+    }
+
+    @Test
+    void aStoreGetsAnotherLevelByMovingWholeLevels() {
+        add(1, "a", "z", TABLE);
+        add(2, "a", "m", 64 * TABLE);
+        add(2, "n", "y", 64 * TABLE - 1);
+        assertThat(pick()).isNull();
+        TableInfo busy = add(2, "z", "z", 1);
+        held.add(busy.id());
+        assertThat(pick())
+                .isEqualTo(new Compaction(2, levels.get(2).subList(0, 2), List.of()))
+                .extracting(Compaction::isMove)
+                .isEqualTo(true);
+    }
+
+    @Test
+    void theLimitOfALevelFallsByOneUnitAFlushWhenTheLastLevelHasShrunk() {
+        add(1, "a", "z", TABLE);
+        add(2, "a", "m", 45 * TABLE);
+        add(2, "n", "z", TABLE * 3 / 2);
+        add(3, "a", "z", 100 * TABLE);
+        assertThat(pick()).as("before the first flush").isNull();
+        picker.flushed(levels);
+        assertThat(pick()).extracting(Compaction::level).isEqualTo(2);
+        assertThat(picker.urgency(levels)).isLessThan(0.05);
+        levels.get(2).removeLast();
+        assertThat(pick()).isNull();
+        picker.flushed(levels);
+        assertThat(pick()).extracting(Compaction::level).isEqualTo(2);
+    }
+
+    @Test
+    void tablesMoveThroughALevelThatASmallStoreDoesNotNeed() {
+        add(1, "a", "z", TABLE);
+        TableInfo passing = add(2, "a", "c", TABLE);
+        add(4, "a", "z", 100 * TABLE);
+        assertThat(pick()).isEqualTo(new Compaction(2, List.of(passing), List.of()));
+    }
+
+    @Test
+    void tablesDoubleWithEachLevelUpToTheBytesOrEntriesOfAMemtable() {
+        CompactionPicker large = new CompactionPicker(32 * 6400);
+        levels.get(1).add(new TableInfo(1, 6400, 400, 0, bytes("a"), bytes("z"), 1, 1, new TreeMap<>()));
+        assertThat(IntStream.range(1, 7).mapToLong(level -> large.outputBytes(levels, level)))
+                .as("a memtable holds 3,200 entries")
+                .containsExactly(5600L, 11_200L, 22_400L, 44_800L, 44_800L, 44_800L);
+        levels.get(1).set(0, table("a", "z", 16 * 6400));
+        assertThat(large.outputBytes(levels, 6)).isEqualTo(32 * 5600);
+    }
+
+    @Test
+    void theLargeTablesOfDeepLevelsDoNotChangeTheUnit() {
+        add(1, "a", "z", TABLE / 10);
+        add(2, "a", "z", TABLE);
+        assertThat(picker.outputBytes(levels, 1)).isEqualTo(TABLE / 10 * 7 / 8);
     }
 
     @Test
@@ -150,17 +210,17 @@ class CompactionPickerTest {
 
     @Test
     void sizesAreCountedInWhatOneFlushWrites() {
-        for (char c = 'a'; c < 'a' + CompactionPicker.LONE_UNITS; c++) {
+        for (char c = 'a'; c < 'a' + LevelSizes.TOP_UNITS; c++) {
             add(1, "" + c, "" + c, TABLE / 10);
         }
         assertThat(pick())
                 .as("sixteen small units")
                 .extracting(Compaction::level)
                 .isEqualTo(1);
-        assertThat(picker.outputBytes(levels)).isBetween(TABLE / 20, TABLE / 10);
+        assertThat(picker.outputBytes(levels, 1)).isBetween(TABLE / 20, TABLE / 10);
         young(1, "a", "z");
         assertThat(pick()).as("less than two units").isNull();
-        assertThat(picker.outputBytes(levels)).isBetween(TABLE / 2, TABLE);
+        assertThat(picker.outputBytes(levels, 1)).isBetween(TABLE / 2, TABLE);
     }
 
     @Test
@@ -188,7 +248,8 @@ class CompactionPickerTest {
         TableInfo below = add(1, "a", "f", TABLE);
         add(2, "a", "m", 40 * TABLE);
         add(2, "n", "z", 40 * TABLE);
-        add(3, "a", "z", TABLE);
+        add(3, "a", "z", 400 * TABLE);
+        picker.flushed(levels);
         Compaction first = pick();
         assertThat(first).isEqualTo(new Compaction(0, levels.getFirst(), List.of(below)));
         levels.getFirst().forEach(table -> held.add(table.id()));
@@ -216,7 +277,7 @@ class CompactionPickerTest {
         assertThat(picker.isDue(levels)).isTrue();
         young(CompactionPicker.YOUNG_TABLES / 2, "a", "z");
         assertThat(picker.urgency(levels)).isEqualTo(0.5);
-        add(1, "a", "z", 3 * CompactionPicker.LONE_UNITS * TABLE);
+        add(1, "a", "z", 3 * LevelSizes.TOP_UNITS * TABLE);
         assertThat(picker.urgency(levels)).isEqualTo(1);
     }
 
@@ -339,6 +400,7 @@ class CompactionPickerTest {
         removing = new TableInfo(
                 removing.id(), 2 * TABLE, 10, 9, removing.smallestKey(), removing.largestKey(), 1, 1, new TreeMap<>());
         levels.get(1).add(removing);
+        add(2, "a", "f", TABLE);
         TableInfo below = add(2, "g", "m", 9 * TABLE);
         assertThat(pick()).isEqualTo(new Compaction(1, List.of(removing), List.of(below)));
     }

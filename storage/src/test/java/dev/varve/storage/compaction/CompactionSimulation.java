@@ -4,15 +4,17 @@ import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.versions.TimeLine;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a {@link CompactionPicker} makes of a store whose keys are overwritten at random, without any data: a table is a
+ * What a {@link CompactionPicker} makes of a store whose keys are written at random or in order, without any data: a table is a
  * range of the keys between 0 and 1, and how many of them it has. A merge of tables that hold the shares a, b, ... of
  * the keys of a range makes one with the share 1 - (1 - a)(1 - b)... of them.
  */
@@ -21,11 +23,18 @@ final class CompactionSimulation {
     /** Bytes that one flush writes. */
     static final long UNIT = 1_000_000;
 
+    /** As with values of 1 KiB, the memtable is much larger than its table, which has only keys and pointers. */
+    private static final long MEMTABLE = 32 * UNIT;
+
+    private static final Comparator<TableInfo> BY_KEY = Comparator.comparingDouble(CompactionSimulation::from);
+    private static final int ENTRY_BYTES = 30;
     private static final double ALL = 1L << 62;
 
-    private final CompactionPicker picker = new CompactionPicker(UNIT);
+    private final CompactionPicker picker = new CompactionPicker(MEMTABLE);
     private final List<List<TableInfo>> levels = new ArrayList<>();
     private final double keysBytes;
+    private boolean ascending;
+    private double ascendingFrom;
     private long ids;
     private long flushes;
     private double written;
@@ -33,6 +42,8 @@ final class CompactionSimulation {
     private int runsMax;
     private long jobBytesMax;
     private double spaceMax;
+    private double upperShareMax;
+    private double flushWrittenMax;
 
     /** @param units how much all keys take, each once, in flushes */
     CompactionSimulation(int units) {
@@ -40,6 +51,20 @@ final class CompactionSimulation {
         for (int i = 0; i < CompactionPicker.LEVELS; i++) {
             levels.add(new ArrayList<>());
         }
+    }
+
+    /** Makes each further flush hold the keys after those of the flush before. */
+    CompactionSimulation ascending() {
+        ascending = true;
+        return this;
+    }
+
+    /** Fills a level with tables of one unit, which are spread evenly over the keys below {@code end}. */
+    CompactionSimulation with(int level, int tables, double end) {
+        for (int i = 0; i < tables; i++) {
+            levels.get(level).add(table(end * i / tables, end * (i + 1) / tables, UNIT));
+        }
+        return this;
     }
 
     /** Flushes so often, and merges after each flush until nothing is due; what is told begins anew. */
@@ -50,18 +75,28 @@ final class CompactionSimulation {
         runsMax = 0;
         jobBytesMax = 0;
         spaceMax = 0;
+        upperShareMax = 0;
+        flushWrittenMax = 0;
         for (int i = 0; i < count; i++) {
+            double before = written;
             flush();
             merge();
+            flushWrittenMax = Math.max(flushWrittenMax, written - before);
         }
         return this;
     }
 
     private void flush() {
-        double distinct = keysBytes * -Math.expm1(-UNIT / keysBytes);
-        levels.getFirst().addFirst(table(0, 1, distinct));
-        written += distinct;
+        double from = ascendingFrom;
+        ascendingFrom += ascending ? UNIT / keysBytes : 0;
+        levels.getFirst().addFirst(table(from, ascending ? ascendingFrom : 1, flushBytes()));
+        picker.flushed(levels);
+        written += flushBytes();
         flushes++;
+    }
+
+    private double flushBytes() {
+        return ascending ? UNIT : keysBytes * -Math.expm1(-UNIT / keysBytes);
     }
 
     /**
@@ -100,14 +135,15 @@ final class CompactionSimulation {
     }
 
     private void finish(Compaction due) {
-        jobBytesMax = Math.max(jobBytesMax, due.inputBytes());
+        jobBytesMax = Math.max(jobBytesMax, due.isMove() ? 0 : due.inputBytes());
         List<TableInfo> result = due.isMove() ? due.upper() : union(due);
         written += due.isMove() ? 0 : Compaction.sizeBytes(result);
-        levels.get(due.level()).removeAll(due.upper());
+        levels.get(due.level()).removeAll(Set.copyOf(due.upper()));
         List<TableInfo> below = levels.get(due.level() + 1);
-        below.removeAll(due.lower());
-        below.addAll(result);
-        below.sort(Comparator.comparingDouble(CompactionSimulation::from));
+        below.removeAll(Set.copyOf(due.lower()));
+        for (TableInfo table : result) {
+            below.add(-1 - Collections.binarySearch(below, table, BY_KEY), table);
+        }
     }
 
     private void merge() {
@@ -121,8 +157,10 @@ final class CompactionSimulation {
                         .count();
         runs += now;
         runsMax = Math.max(runsMax, now);
-        spaceMax = Math.max(
-                spaceMax, levels.stream().mapToLong(Compaction::sizeBytes).sum() / keysBytes);
+        LongSummaryStatistics sizes =
+                levels.stream().mapToLong(Compaction::sizeBytes).summaryStatistics();
+        spaceMax = Math.max(spaceMax, sizes.getSum() / keysBytes);
+        upperShareMax = Math.max(upperShareMax, 1 - (double) sizes.getMax() / sizes.getSum());
     }
 
     private @Nullable Compaction next() {
@@ -133,7 +171,7 @@ final class CompactionSimulation {
         List<TableInfo> inputs = due.inputs().toList();
         TreeSet<Double> bounds = new TreeSet<>();
         inputs.forEach(table -> bounds.addAll(List.of(from(table), to(table))));
-        long tableBytes = picker.outputBytes(levels);
+        long tableBytes = picker.outputBytes(levels, due.target());
         List<TableInfo> result = new ArrayList<>();
         double begin = bounds.getFirst();
         double bytes = 0;
@@ -169,7 +207,16 @@ final class CompactionSimulation {
     }
 
     private TableInfo table(double from, double to, double bytes) {
-        return new TableInfo(++ids, Math.round(bytes), 1, 0, key(from), key(Math.nextDown(to)), 1, 1, new TreeMap<>());
+        return new TableInfo(
+                ++ids,
+                Math.round(bytes),
+                Math.round(bytes / ENTRY_BYTES),
+                0,
+                key(from),
+                key(Math.nextDown(to)),
+                1,
+                1,
+                new TreeMap<>());
     }
 
     private static byte[] key(double at) {
@@ -186,7 +233,7 @@ final class CompactionSimulation {
 
     /** Bytes written by flushes and merges for each byte that was flushed. */
     double writeAmplification() {
-        return written / flushes / (keysBytes * -Math.expm1(-UNIT / keysBytes));
+        return written / flushes / flushBytes();
     }
 
     /** In how many places a key may have to be looked for, on average. */
@@ -209,10 +256,32 @@ final class CompactionSimulation {
         return spaceMax;
     }
 
+    /** The part of the tables' bytes that is outside the largest level, at most. */
+    double upperShareMax() {
+        return upperShareMax;
+    }
+
+    /** The most that was written between two flushes, in flushes. */
+    double flushWrittenUnitsMax() {
+        return flushWrittenMax / UNIT;
+    }
+
+    int tables() {
+        return levels.stream().mapToInt(List::size).sum();
+    }
+
     @Override
     public String toString() {
         return String.format(
-                "write amplification %.2f, runs %.1f, at most %d, space %.2f, largest merge %.1f units",
-                writeAmplification(), runs(), runsMax, spaceMax, jobUnitsMax());
+                "write amplification %.2f, runs %.1f, at most %d, space %.2f, largest merge %.1f units,"
+                        + " %d tables, %.2f in upper levels, at most %.0f units written for a flush",
+                writeAmplification(),
+                runs(),
+                runsMax,
+                spaceMax,
+                jobUnitsMax(),
+                tables(),
+                upperShareMax,
+                flushWrittenUnitsMax());
     }
 }

@@ -3,6 +3,7 @@ package dev.varve.storage.compaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Arrays;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -14,8 +15,8 @@ class CompactionSimulationTest {
         "5, 1.8, 8, 2.4, 14",
         "10, 2.4, 8, 1.8, 19",
         "20, 4.0, 10, 1.8, 25",
-        "40, 5.0, 10, 1.6, 25",
-        "160, 8.5, 11, 1.7, 25"
+        "40, 5.5, 10, 1.6, 25",
+        "160, 10.3, 11, 1.3, 25"
     })
     void writingAndReadingStayWithinTheirBounds(int units, double writing, int runs, double space, double job) {
         CompactionSimulation steady =
@@ -25,6 +26,39 @@ class CompactionSimulationTest {
         assertThat(steady.runsMax()).as(steady.toString()).isBetween(1, runs);
         assertThat(steady.spaceMax()).as(steady.toString()).isBetween(1.0, space);
         assertThat(steady.jobUnitsMax()).as(steady.toString()).isBetween(1.0, job);
+    }
+
+    /** With limits from the top, 600 units were the worst case: a new level had just begun. */
+    @Test
+    void upperLevelsHoldAboutAnEighthOfTheKeysInFewTables() {
+        CompactionSimulation load = new CompactionSimulation(1_000_000).run(400).run(300);
+        assertThat(load.upperShareMax()).as(load.toString()).isBetween(0.1, 0.16);
+        assertThat(load.tables()).as(load.toString()).isLessThan(700 / 2);
+    }
+
+    @Test
+    void keysInOrderAreRewrittenAtMostOnceAndEndInLargeTables() {
+        CompactionSimulation load = new CompactionSimulation(4000).ascending().run(4000);
+        assertThat(load.writeAmplification()).as(load.toString()).isBetween(1.0, 2.0);
+        assertThat(load.tables()).as(load.toString()).isLessThan(4000 / 2);
+    }
+
+    /**
+     * Version 0.6.0 has filled levels 1 to 3 up to their limits from the top, and has begun level 4. A new
+     * store of that size writes 16 units for a flush, and at most 170.
+     */
+    @ParameterizedTest
+    @CsvSource({"10, 0.02", "512, 1"})
+    void aStoreWithLimitsFromTheTopConvergesAlongWithItsWrites(int lastTables, double lastEnd) {
+        CompactionSimulation store = new CompactionSimulation(1_000_000)
+                .with(1, 7, 1)
+                .with(2, 64, 1)
+                .with(3, 512, 1)
+                .with(4, lastTables, lastEnd)
+                .run(600);
+        assertThat(store.flushWrittenUnitsMax()).as(store.toString()).isLessThan(260);
+        assertThat(store.writeAmplification()).as(store.toString()).isLessThan(22);
+        assertThat(store.run(16).upperShareMax()).as(store.toString()).isLessThan(0.15);
     }
 
     @ParameterizedTest
