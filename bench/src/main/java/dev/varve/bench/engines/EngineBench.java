@@ -48,9 +48,11 @@ import picocli.CommandLine.Option;
                     + " for values from 64 bytes on, compressed and collected. LMDB has MDB_NOTLS, MDB_NORDAHEAD, and"
                     + " MDB_NOSYNC for buffered writes. MVStore compresses, and commits buffered writes every second or"
                     + " 16 MiB.",
-            "Overwrites of 1 KiB write three times the data. The part with 512 MiB runs in a control group that"
-                    + " includes the page cache. Bytes are counted until the disk is idle, 30 s at most. With values of"
-                    + " 300 B and 4 KiB the benchmark also waits until Varve has rewritten its cold log.",
+            "Overwrites of 1 KiB write three times the data. The parts with 512 MiB run in a control group that"
+                    + " includes the page cache, and report only the last third of such overwrites. Each third may take"
+                    + " three times --write-seconds; the report says how far an engine came.",
+            "Bytes are counted until the disk is idle, 30 s at most. With values of 300 B and 4 KiB the benchmark also"
+                    + " waits until Varve has rewritten its cold log.",
             "Ratios are taken within a round, and the median of the rounds is reported. The order of engines changes."
                     + " An engine that fails is named, and the run fails at the end."
         })
@@ -91,8 +93,8 @@ public final class EngineBench implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "2000000",
             description =
-                    "Keys in each store: half as many of 300 B, a tenth of 4 KiB, twice as many with limited memory."
-                            + " Default: ${DEFAULT-VALUE}.")
+                    "Keys in each store: half as many of 300 B, a tenth of 4 KiB. With limited memory, twice as many"
+                            + " of 1 KiB, and five times as many of 100 B. Default: ${DEFAULT-VALUE}.")
     private int keys;
 
     @Option(
@@ -222,9 +224,9 @@ public final class EngineBench implements Callable<Integer> {
             throws IOException {
         List<Stage> stages = new ArrayList<>(Arrays.asList(Stage.values()));
         stages.removeIf(stage -> Workload.of(stage, workloads).isEmpty());
-        String obstacle = stages.contains(Stage.LIMITED) ? MemoryLimit.obstacle() : null;
+        String obstacle = stages.stream().anyMatch(Stage::isLimited) ? MemoryLimit.obstacle() : null;
         if (obstacle != null) {
-            stages.remove(Stage.LIMITED);
+            stages.removeIf(Stage::isLimited);
             notes.add("left out what is done with " + Stage.LIMIT_MEBIBYTES + " MiB: " + obstacle);
         }
         Results results = new Results();

@@ -9,6 +9,9 @@ final class EngineFigures {
     /** Bytes allocated on disk per byte of existing keys and values. */
     static final String SPACE_AMPLIFICATION = "spaceAmplification";
 
+    /** The maximum of {@link #SPACE_AMPLIFICATION} during the writes, sampled each second. */
+    static final String SPACE_AMPLIFICATION_MAX = "largestSpaceAmplification";
+
     /** How long the store continued to write after the last operation. */
     static final String REST_SECONDS = "restSeconds";
 

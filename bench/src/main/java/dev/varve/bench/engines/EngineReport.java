@@ -33,6 +33,9 @@ final class EngineReport {
     private static final List<Told> TOLD = List.of(
             new Told("device bytes written per byte", EngineFigures.WRITE_AMPLIFICATION, Report::decimal),
             new Told("disk bytes used per byte", EngineFigures.SPACE_AMPLIFICATION, Report::decimal),
+            new Told("disk bytes used per byte, at most", EngineFigures.SPACE_AMPLIFICATION_MAX, Report::decimal),
+            new Told("times the data overwritten", Series.TIMES_OVERWRITTEN, Report::decimal),
+            new Told("slowest second against the median", Series.SLOWEST_SECOND, Report::decimal),
             new Told("seconds until idle", EngineFigures.REST_SECONDS, Report::decimal),
             new Told("concurrent writes per second", EngineFigures.WRITES_PER_SECOND, Report::count),
             new Told("p99.9 of these writes, ms", EngineFigures.WRITES_P999_MICROS, EngineReport::millis),

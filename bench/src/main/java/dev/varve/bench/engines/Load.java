@@ -3,6 +3,7 @@ package dev.varve.bench.engines;
 import dev.varve.bench.harness.Series;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +11,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +39,7 @@ record Load(List<Worker> workers, double seconds) {
         private final SplittableRandom random;
         private final Histogram latencies = new Histogram(LATENCY_NANOS_MAX, DIGITS);
         private long keys;
+        private long[] keysBySecond = new long[1];
 
         private Worker(Operation operation, SplittableRandom random) {
             this.operation = operation;
@@ -58,6 +61,11 @@ record Load(List<Worker> workers, double seconds) {
                 long after = System.nanoTime();
                 latencies.recordValue(Math.min(after - now, LATENCY_NANOS_MAX));
                 keys += done;
+                int second = (int) TimeUnit.NANOSECONDS.toSeconds(after - begin);
+                if (second >= keysBySecond.length) {
+                    keysBySecond = Arrays.copyOf(keysBySecond, 2 * second);
+                }
+                keysBySecond[second] += done;
                 now = after;
             }
         }
@@ -125,6 +133,16 @@ record Load(List<Worker> workers, double seconds) {
     /** Returns the number of processed keys. */
     long keys() {
         return workers.stream().mapToLong(worker -> worker.keys).sum();
+    }
+
+    /** Returns the keys that all threads have processed in each whole second. */
+    double[] keysBySecond() {
+        return IntStream.range(0, (int) seconds)
+                .mapToDouble(second -> workers.stream()
+                        .filter(worker -> second < worker.keysBySecond.length)
+                        .mapToDouble(worker -> worker.keysBySecond[second])
+                        .sum())
+                .toArray();
     }
 
     /** Returns the rate and the latencies of all threads. */

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +19,7 @@ public final class MemoryLimit implements AutoCloseable {
     private static final Path ROOT = Path.of("/sys/fs/cgroup/memory");
     private static final String CONTROLLER = ":memory:";
     private static final int REMOVE_ATTEMPTS = 50;
+    private static final AtomicInteger GROUPS = new AtomicInteger();
 
     private final Path group;
 
@@ -39,7 +41,7 @@ public final class MemoryLimit implements AutoCloseable {
     public static MemoryLimit of(long bytes) throws IOException {
         String own = own(Files.readAllLines(Path.of("/proc/self/cgroup")));
         Path group = ROOT.resolve(own.substring(1))
-                .resolve("varve-bench-" + ProcessHandle.current().pid());
+                .resolve("varve-bench-" + ProcessHandle.current().pid() + "-" + GROUPS.incrementAndGet());
         Files.createDirectories(group);
         Files.writeString(group.resolve("memory.limit_in_bytes"), Long.toString(bytes));
         return new MemoryLimit(group);

@@ -12,9 +12,11 @@ enum Stage {
     DURABLE(100, 8, 1),
     REOPEN(1024, 1, 2),
     /** The data is several times larger than the memory of the process. */
-    LIMITED(1024, 2, 1);
+    LIMITED(1024, 2, 1),
+    /** Like {@link #LIMITED}, with values that lie in Varve's index. */
+    LIMITED_SMALL(100, 5, 1);
 
-    /** The memory limit for the process of {@link #LIMITED}, including the page cache. */
+    /** The memory for the process of a {@linkplain #isLimited limited} stage, including the page cache. */
     static final int LIMIT_MEBIBYTES = 512;
 
     private final int valueBytes;
@@ -31,6 +33,10 @@ enum Stage {
         return valueBytes;
     }
 
+    boolean isLimited() {
+        return this == LIMITED || this == LIMITED_SMALL;
+    }
+
     /** Returns whether writes are followed by a wait for the work that an engine starts only when it is quiet. */
     boolean rests() {
         return this == MEDIUM || this == PAGES;
@@ -43,11 +49,11 @@ enum Stage {
 
     /** Returns the heap size of the process. With limited memory, an engine whose cache is on the heap gets more. */
     int heapMebibytes(Contender contender) {
-        return this != LIMITED ? 1400 : contender == Contender.MVSTORE ? 256 : 160;
+        return !isLimited() ? 1400 : contender == Contender.MVSTORE ? 256 : 160;
     }
 
     /** Returns the size of the engine's own caches. */
     int cacheMebibytes() {
-        return this == LIMITED ? 96 : 512;
+        return isLimited() ? 96 : 512;
     }
 }

@@ -65,7 +65,7 @@ final class StageLauncher {
             processes.settle();
             return switch (stage) {
                 case REOPEN -> reopen(contender, workloads);
-                case LIMITED -> limited(contender, workloads);
+                case LIMITED, LIMITED_SMALL -> limited(stage, contender, workloads);
                 case SMALL, LARGE, MEDIUM, PAGES, BATCHES, DURABLE ->
                     finish(command(stage, contender, workloads), stage, contender);
             };
@@ -74,9 +74,9 @@ final class StageLauncher {
         }
     }
 
-    private List<Figures> limited(Contender contender, List<Workload> workloads) throws IOException {
+    private List<Figures> limited(Stage stage, Contender contender, List<Workload> workloads) throws IOException {
         try (MemoryLimit limit = MemoryLimit.of((long) Stage.LIMIT_MEBIBYTES << 20)) {
-            return finish(limit.inside(command(Stage.LIMITED, contender, workloads)), Stage.LIMITED, contender);
+            return finish(limit.inside(command(stage, contender, workloads)), stage, contender);
         }
     }
 
@@ -114,7 +114,7 @@ final class StageLauncher {
 
     private List<String> command(Stage stage, Contender contender, List<Workload> workloads) {
         List<String> command = new ArrayList<>();
-        if (stage == Stage.LIMITED) {
+        if (stage.isLimited()) {
             // With an arena for each thread, native engines would exceed the limit because of unused memory in the
             // arenas.
             command.addAll(List.of("env", "MALLOC_ARENA_MAX=2"));
@@ -123,7 +123,7 @@ final class StageLauncher {
         command.addAll(OPENED);
         command.add("-Xmx" + stage.heapMebibytes(contender) + "m");
         // With limited memory, use the collector with the least memory besides the heap.
-        command.add(stage == Stage.LIMITED ? "-XX:+UseSerialGC" : "-XX:+UseG1GC");
+        command.add(stage.isLimited() ? "-XX:+UseSerialGC" : "-XX:+UseG1GC");
         if (options.recordings() != null) {
             command.add("-XX:StartFlightRecording=settings=profile,filename="
                     + options.recordings().resolve(name(stage, contender) + ".jfr"));

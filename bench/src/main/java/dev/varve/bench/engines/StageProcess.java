@@ -71,7 +71,7 @@ public final class StageProcess implements Callable<Integer> {
     public Integer call() throws IOException {
         Thread.ofPlatform().daemon().start(this::watchMemory);
         Records records = new Records(keyCount, stage.valueBytes(), stage.valueBytes());
-        KeySet keys = new KeySet(records, keyCount, stage == Stage.LIMITED);
+        KeySet keys = new KeySet(records, keyCount, stage.isLimited());
         Files.createDirectories(directory);
         if (workloads.contains(Workload.REOPEN)) {
             tell(Workload.REOPEN, reopen(records, keys));

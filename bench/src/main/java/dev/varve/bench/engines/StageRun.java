@@ -2,14 +2,21 @@ package dev.varve.bench.engines;
 
 import dev.varve.bench.harness.BlockDevice;
 import dev.varve.bench.harness.Records;
+import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAccumulator;
 import java.util.concurrent.locks.LockSupport;
 
 /** Runs the workloads of one stage on one open store. Not thread-safe. */
@@ -73,9 +80,9 @@ final class StageRun {
             case READ -> read(threads, this::readOne);
             case MISSING -> read(threads, this::readMissing);
             case SCAN -> read(threads, this::scanOne);
-            case OVERWRITE -> written(delay, () -> overwrite(threads, OVERWRITE_FACTOR));
-            case OVERWRITE_ONCE -> written(delay, () -> overwrite(threads, 1));
-            case OVERWRITE_SOME -> written(delay, () -> load(threads, seconds, this::overwriteOne));
+            case OVERWRITE -> written(delay, () -> overwrite(threads, OVERWRITE_FACTOR, writeSecondsMax));
+            case OVERWRITE_ONCE -> written(delay, () -> overwrite(threads, 1, writeSecondsMax));
+            case OVERWRITE_STEADILY -> overwriteSteadily(threads);
             case MIXED -> mixed();
             case DURABLE -> durable(threads);
             case REOPEN -> throw new IllegalArgumentException("this workload needs two processes");
@@ -115,9 +122,45 @@ final class StageRun {
         return count;
     }
 
-    private Load overwrite(int threads, int factor) throws IOException {
+    private Load overwrite(int threads, int factor, double secondsMax) throws IOException {
         AtomicLong left = new AtomicLong(factor * keys.size());
-        return load(threads, writeSecondsMax, worker -> left.getAndDecrement() > 0 ? overwriteOne(worker) : 0);
+        return load(threads, secondsMax, worker -> left.getAndDecrement() > 0 ? overwriteOne(worker) : 0);
+    }
+
+    /** The last third follows the others without a pause, in which the store could catch up. */
+    private Map<String, Double> overwriteSteadily(int threads) throws IOException {
+        double thirdSecondsMax = OVERWRITE_FACTOR * writeSecondsMax;
+        Map<String, Double> figures = new LinkedHashMap<>();
+        LongAccumulator diskBytesMax = new LongAccumulator(Math::max, BlockDevice.allocatedBytes(directory));
+        try (ScheduledExecutorService sampler = Executors.newSingleThreadScheduledExecutor()) {
+            Future<?> sampling =
+                    sampler.scheduleWithFixedDelay(() -> diskBytesMax.accumulate(diskBytes()), 1, 1, TimeUnit.SECONDS);
+            long before = overwrite(threads, OVERWRITE_FACTOR - 1, (OVERWRITE_FACTOR - 1) * thirdSecondsMax)
+                    .keys();
+            figures.putAll(written(0, () -> {
+                Load last = overwrite(threads, 1, thirdSecondsMax);
+                figures.putAll(Results.slowestSecond(last.keysBySecond()));
+                figures.put(Series.TIMES_OVERWRITTEN, (double) (before + last.keys()) / keys.size());
+                return last;
+            }));
+            if (sampling.isDone()) {
+                throw new IOException("cannot measure the size of the files", sampling.exceptionNow());
+            }
+        }
+        figures.put(EngineFigures.SPACE_AMPLIFICATION_MAX, diskBytesMax.get() / (keys.size() * recordBytes()));
+        return figures;
+    }
+
+    private long diskBytes() {
+        try {
+            return BlockDevice.allocatedBytes(directory);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private double recordBytes() {
+        return Records.KEY_BYTES_MEAN + records.valueBytes(0, 0);
     }
 
     private int overwriteOne(Load.Worker worker) throws IOException {
@@ -149,15 +192,13 @@ final class StageRun {
         engine.sync();
         awaitRest(delaySeconds);
         figures.put(EngineFigures.REST_SECONDS, (System.nanoTime() - end) / 1e9);
-        double recordBytes = Records.KEY_BYTES_MEAN + records.valueBytes(0, 0);
         OptionalLong after = device.bytesWritten();
         if (before.isPresent() && after.isPresent()) {
             figures.put(
                     EngineFigures.WRITE_AMPLIFICATION,
-                    (after.getAsLong() - before.getAsLong()) / (load.keys() * recordBytes));
+                    (after.getAsLong() - before.getAsLong()) / (load.keys() * recordBytes()));
         }
-        figures.put(
-                EngineFigures.SPACE_AMPLIFICATION, BlockDevice.allocatedBytes(directory) / (keys.size() * recordBytes));
+        figures.put(EngineFigures.SPACE_AMPLIFICATION, diskBytes() / (keys.size() * recordBytes()));
         return figures;
     }
 

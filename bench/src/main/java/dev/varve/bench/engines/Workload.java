@@ -32,7 +32,11 @@ enum Workload {
     LIMITED_READ(Stage.LIMITED, Action.READ, "512 MiB: read"),
     LIMITED_MISSING(Stage.LIMITED, Action.MISSING, "512 MiB: missing key"),
     LIMITED_SCAN(Stage.LIMITED, Action.SCAN, "512 MiB: scan of 100"),
-    LIMITED_OVERWRITE(Stage.LIMITED, Action.OVERWRITE_SOME, "512 MiB: random overwrite");
+    LIMITED_OVERWRITE(Stage.LIMITED, Action.OVERWRITE_STEADILY, "512 MiB: overwrite, 1 KiB, last third of 3x"),
+    LIMITED_LOAD_100(Stage.LIMITED_SMALL, Action.SORTED_FILL, "512 MiB: sorted load, 100 B"),
+    LIMITED_READ_100(Stage.LIMITED_SMALL, Action.READ, "512 MiB: read, 100 B"),
+    LIMITED_OVERWRITE_100(
+            Stage.LIMITED_SMALL, Action.OVERWRITE_STEADILY, "512 MiB: overwrite, 100 B, last third of 3x");
 
     /** How a workload uses the store. */
     enum Action {
@@ -49,8 +53,8 @@ enum Workload {
         OVERWRITE,
         /** Makes as many puts as there are keys. */
         OVERWRITE_ONCE,
-        /** Puts until the time is over. */
-        OVERWRITE_SOME,
+        /** Like {@link #OVERWRITE}, but measures only the last third, in which the store must reclaim space. */
+        OVERWRITE_STEADILY,
         /** Overwrites in one thread and reads in another. */
         MIXED,
         /** Waits for the device after every put. */

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -131,6 +132,11 @@ public final class Processes implements AutoCloseable {
     /** Returns the file for the output of a program. */
     public Path log(String name) {
         return directory.resolve(name + ".log");
+    }
+
+    /** Copies the output of a program into a directory, where it outlasts the run. */
+    public void copyLog(String name, Path target) throws IOException {
+        Files.copy(log(name), target.resolve(log(name).getFileName()), StandardCopyOption.REPLACE_EXISTING);
     }
 
     /** Ends a program and waits until it has ended. */

@@ -75,6 +75,14 @@ public final class Results {
                 .toArray();
     }
 
+    /** Returns the figure {@link Series#SLOWEST_SECOND}. Without a whole second there is no such figure. */
+    public static Map<String, Double> slowestSecond(double[] keysBySecond) {
+        return Arrays.stream(keysBySecond).min().stream()
+                .mapToObj(slowest -> Map.of(Series.SLOWEST_SECOND, slowest / Math.max(1, median(keysBySecond))))
+                .findFirst()
+                .orElse(Map.of());
+    }
+
     /**
      * Returns the median, which is the mean of the two middle values if their number is even. Returns NaN without
      * values.

@@ -12,6 +12,12 @@ public record Series(String workload, String contender, String figure) {
     /** Operations, requests or keys per second. */
     public static final String PER_SECOND = "perSecond";
 
+    /** The keys of the slowest whole second, divided by those of the median second. */
+    public static final String SLOWEST_SECOND = "slowestSecond";
+
+    /** How many times the data were overwritten within the time limit. */
+    public static final String TIMES_OVERWRITTEN = "timesOverwritten";
+
     /** Latencies. */
     public static final String P50_MICROS = "p50Micros";
 

@@ -2,9 +2,7 @@ package dev.varve.bench.peers;
 
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Report;
-import dev.varve.bench.harness.ServerStarter;
 import java.util.Map;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The lookups that the cache of hot keys has answered and missed since a Varve server started. */
@@ -27,26 +25,14 @@ record CacheLookups(double hits, double misses) {
 
     /** Reads the metrics of a server. A peer has no lookups. */
     static CacheLookups of(Processes processes, RedisService service) {
-        String http = service.http();
-        if (http == null) {
-            return new CacheLookups(0, 0);
-        }
-        try (ServerStarter client = new ServerStarter(processes)) {
-            return parse(client.get("http://" + http + "/metrics").body());
-        }
+        return parse(MetricsText.of(processes, service).text());
     }
 
     static CacheLookups parse(String metrics) {
+        MetricsText page = new MetricsText(metrics);
         return new CacheLookups(
-                sum(metrics, "varve_key_cache_hits_total"), sum(metrics, "varve_key_cache_misses_total"));
-    }
-
-    private static double sum(String metrics, String name) {
-        return Pattern.compile("(?m)^" + name + "(?:\\{.*\\})? (\\S+)$")
-                .matcher(metrics)
-                .results()
-                .mapToDouble(found -> Double.parseDouble(found.group(1)))
-                .sum();
+                page.values("varve_key_cache_hits_total").sum(),
+                page.values("varve_key_cache_misses_total").sum());
     }
 
     /** Returns the figure {@link #MISS_PERCENT} of the lookups since an earlier moment, if there were any. */

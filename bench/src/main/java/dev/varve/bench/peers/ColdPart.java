@@ -1,9 +1,11 @@
 package dev.varve.bench.peers;
 
 import static dev.varve.bench.peers.ColdTurn.ABSENT;
+import static dev.varve.bench.peers.ColdTurn.COLLECTING;
 import static dev.varve.bench.peers.ColdTurn.FIRST_GETS;
 import static dev.varve.bench.peers.ColdTurn.FIRST_READ_MILLIS;
 import static dev.varve.bench.peers.ColdTurn.GETS;
+import static dev.varve.bench.peers.ColdTurn.LAST_THIRD;
 import static dev.varve.bench.peers.ColdTurn.LOAD;
 import static dev.varve.bench.peers.ColdTurn.OVERWRITE;
 import static dev.varve.bench.peers.ColdTurn.REQUESTS;
@@ -29,6 +31,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -42,11 +46,12 @@ final class ColdPart {
     private static final double SLOWEST_SECOND_MIN = 0.5;
     private static final double READS_OF_A_GET_MAX = 2.5;
     private static final double READS_OF_AN_ABSENT_KEY_MAX = 1.2;
+    private static final double FILES_MAX = 2;
+    private static final double FILES_OF_A_NODE_MAX = 2.2;
+    private static final int FIRST_READ_MILLIS_MAX = 3_000;
 
-    /** The limits for the ratios of a larger size to the smallest. */
-    private static final double LARGER_RATE_MIN = 0.7;
-
-    private static final double LARGER_START_MAX = 2;
+    /** The limit for the rate of a load, divided by that of the smallest store with the same values. */
+    private static final double LARGER_RATE_MIN = 0.8;
 
     private final RedisRun run;
     private final Settings settings;
@@ -56,13 +61,25 @@ final class ColdPart {
     /**
      * The options of the part.
      *
-     * @param sizes ascending, with one size of values
+     * @param sizes ascending by their keys
+     * @param steps the steps after the load
+     * @param cluster whether Varve runs on three nodes
      * @param mebibytes the memory of each server
      * @param limit the time for one server at one size
+     * @param window how long overwrites go on after garbage collection has begun
      * @param perSecond the rate of the steady writes
      * @param logs the directory that keeps the output of the servers
      */
-    record Settings(List<ColdSize> sizes, int mebibytes, Duration limit, int perSecond, int steadySeconds, Path logs) {}
+    record Settings(
+            List<ColdSize> sizes,
+            Set<ColdTurn.Step> steps,
+            boolean cluster,
+            int mebibytes,
+            Duration limit,
+            Duration window,
+            int perSecond,
+            int steadySeconds,
+            Path logs) {}
 
     ColdPart(RedisRun run, Settings settings) {
         this.run = run;
@@ -93,55 +110,85 @@ final class ColdPart {
 
     /** A turn that fails keeps its figures so far, and the other turns still run. */
     private void measure(RedisServer server, ColdSize size, Results.Round round) throws IOException {
-        String name = "cold-" + server.program + "-" + size.keys() + "-"
+        String name = "cold-" + server.program + "-" + size.keys() + "x" + size.valueBytes() + "-"
                 + results.rounds().size();
-        int mebibytes = settings.mebibytes();
-        try (MemoryLimit limit = MemoryLimit.of((long) mebibytes << 20);
-                RedisProcess process = new RedisProcess(
-                        run.processes(),
-                        name,
-                        (directory, port) -> limit.inside(
-                                server.limitedCommand(run.launcher(server), directory, port, mebibytes)))) {
-            try {
-                new ColdTurn(run, server, process, size, settings, round).measure();
-            } finally {
-                process.copyLogs(settings.logs());
+        List<MemoryLimit> limits = new ArrayList<>();
+        try {
+            while (limits.size() < (settings.cluster() && server.isVarve() ? Replicas.COUNT : 1)) {
+                limits.add(MemoryLimit.of((long) settings.mebibytes() << 20));
+            }
+            try (RedisService service = start(server, name, limits)) {
+                try {
+                    new ColdTurn(run, server, service, size, settings, round).measure();
+                } finally {
+                    service.copyLogs(settings.logs());
+                }
             }
         } catch (Failure | UncheckedIOException e) {
             run.failIf("cold, " + size.column(server), String.valueOf(e.getMessage()));
+        } finally {
+            for (MemoryLimit limit : limits) {
+                limit.close();
+            }
         }
+    }
+
+    /** Starts one server in each control group. */
+    private RedisService start(RedisServer server, String name, List<MemoryLimit> limits) throws IOException {
+        Path launcher = run.launcher(server);
+        int mebibytes = settings.mebibytes();
+        return limits.size() == 1
+                ? new RedisProcess(
+                        run.processes(),
+                        name,
+                        (directory, port) ->
+                                limits.getFirst().inside(server.limitedCommand(launcher, directory, port, mebibytes)))
+                : Replicas.ofVarve(
+                        run.processes(),
+                        name,
+                        launcher,
+                        server.memoryOptions(mebibytes),
+                        (node, command) -> limits.get(node).inside(command));
     }
 
     private List<Target> targets() {
         List<Target> targets = new ArrayList<>();
         for (ColdSize size : settings.sizes()) {
             addTargets(targets, size);
-        }
-        String smallest = settings.sizes().getFirst().column(RedisServer.VARVE);
-        for (ColdSize size : settings.sizes().subList(1, settings.sizes().size())) {
-            for (RedisWorkload step : List.of(LOAD, OVERWRITE)) {
-                targets.add(ratio(step.title(), rate(step, size), smallest, Bound.AT_LEAST, LARGER_RATE_MIN));
+            ColdSize smallest = settings.sizes().stream()
+                    .filter(other -> other.valueBytes() == size.valueBytes())
+                    .findFirst()
+                    .orElseThrow();
+            if (!smallest.equals(size)) {
+                String column = smallest.column(RedisServer.VARVE);
+                targets.add(ratio(LOAD.title(), rate(LOAD, size), column, Bound.AT_LEAST, LARGER_RATE_MIN));
             }
-            targets.add(ratio("first read after kill -9", start(size), smallest, Bound.AT_MOST, LARGER_START_MAX));
         }
         return targets;
     }
 
-    private static void addTargets(List<Target> targets, ColdSize size) {
+    private void addTargets(List<Target> targets, ColdSize size) {
         String older = size.column(RedisServer.OLDER);
+        List<RedisWorkload> writes = List.of(LOAD, LAST_THIRD, COLLECTING);
         for (RedisWorkload step :
-                Stream.concat(Stream.of(LOAD, OVERWRITE), REQUESTS.stream()).toList()) {
-            if (step.timesKvrocks() > 0) {
+                Stream.concat(writes.stream(), REQUESTS.stream()).toList()) {
+            if (step.timesKvrocks() > 0 && size.needsGarbageCollection() && !settings.cluster()) {
                 String peer = size.column(RedisServer.KVROCKS);
                 targets.add(ratio(step.title(), rate(step, size), peer, Bound.AT_LEAST, step.timesKvrocks()));
             }
             targets.add(ratio(step.title(), rate(step, size), older, Bound.AT_LEAST, 1));
         }
-        targets.add(ratio("first read after kill -9", start(size), older, Bound.AT_MOST, FIRST_READ_RATIO_MAX));
-        for (RedisWorkload step : List.of(LOAD, OVERWRITE)) {
-            targets.add(
-                    limit(step, "slowest second", size, ColdTurn.SLOWEST_SECOND, Bound.AT_LEAST, SLOWEST_SECOND_MIN));
+        for (RedisWorkload step : writes) {
+            targets.add(limit(step, "slowest second", size, Series.SLOWEST_SECOND, Bound.AT_LEAST, SLOWEST_SECOND_MIN));
         }
+        Series files = new Series(STORE, size.column(RedisServer.VARVE), ColdTurn.DISK_BYTES_MAX);
+        targets.add(limit(
+                "files at most, times the data",
+                files,
+                Bound.AT_MOST,
+                settings.cluster() ? FILES_OF_A_NODE_MAX : FILES_MAX));
+        targets.add(limit("first read after kill -9, ms", start(size), Bound.AT_MOST, FIRST_READ_MILLIS_MAX));
+        targets.add(ratio("first read after kill -9", start(size), older, Bound.AT_MOST, FIRST_READ_RATIO_MAX));
         targets.add(limit(
                 FIRST_GETS, "slowest in µs", size, Latencies.SLOWEST_MICROS, Bound.AT_MOST, SLOWEST_GET_MICROS_MAX));
         targets.add(limit(GETS, "device reads", size, ColdTurn.DEVICE_READS, Bound.AT_MOST, READS_OF_A_GET_MAX));
@@ -169,22 +216,21 @@ final class ColdPart {
 
     private static Target limit(
             RedisWorkload step, String title, ColdSize size, String figure, Bound bound, double limit) {
-        String column = size.column(RedisServer.VARVE);
-        return new Target(
-                step.title() + ", " + title + ": " + column,
-                new Series(step.id(), column, figure),
-                List.of(),
-                bound,
-                limit);
+        Series series = new Series(step.id(), size.column(RedisServer.VARVE), figure);
+        return limit(step.title() + ", " + title, series, bound, limit);
+    }
+
+    private static Target limit(String title, Series ours, Bound bound, double limit) {
+        return new Target(title + ": " + ours.contender(), ours, List.of(), bound, limit);
     }
 
     private List<String> table() {
         FigureTable table = new FigureTable(
                 String.format(
                         Locale.ROOT,
-                        "cold: random values of %,d bytes, in %,d MiB of memory",
-                        settings.sizes().getFirst().valueBytes(),
-                        settings.mebibytes()),
+                        "cold: random values, %,d MiB of memory for each server%s",
+                        settings.mebibytes(),
+                        settings.cluster() ? ", Varve on three nodes" : ""),
                 settings.sizes().stream()
                         .flatMap(size -> servers.stream().map(size::column))
                         .toList(),
@@ -204,14 +250,31 @@ final class ColdPart {
         table.latencies(steady, STEADY);
         addWaits(table, steady, STEADY);
         addWrites(table, OVERWRITE);
+        table.row(OVERWRITE.title() + ": times the data", OVERWRITE.id(), "%.2f", 1, Series.TIMES_OVERWRITTEN);
+        for (RedisWorkload window : List.of(LAST_THIRD, COLLECTING)) {
+            table.row(
+                    window.title() + ": began at times the data",
+                    window.id(),
+                    "%.2f",
+                    1,
+                    OverwriteTimeline.TIMES_BEFORE);
+            table.row(window.title() + ": seconds", window.id(), "%,.0f", 1, OverwriteTimeline.SECONDS);
+            addRate(table, window);
+        }
         table.row(
-                "bytes on the disk for each live byte: at the end / at most",
+                "files, times the data: at the end / at most",
                 STORE,
                 "%.2f",
                 1,
                 ColdTurn.DISK_BYTES,
                 ColdTurn.DISK_BYTES_MAX);
-        table.row("anonymous memory at most, MiB", STORE, "%,.0f", 1 << 20, ColdTurn.MEMORY_BYTES_MAX);
+        if (settings.cluster()) {
+            String[] nodes = IntStream.range(0, Replicas.COUNT)
+                    .mapToObj(ColdTurn::diskBytesMaxOf)
+                    .toArray(String[]::new);
+            table.row("files of each node at most, times the data", STORE, "%.2f", 1, nodes);
+        }
+        table.row("anonymous memory of all servers at most, MiB", STORE, "%,.0f", 1 << 20, ColdTurn.MEMORY_BYTES_MAX);
         table.row("heap after the reads and a collection, MiB", STORE, "%,.1f", 1 << 20, ColdTurn.HEAP_BYTES);
         table.row("first read after kill -9, ms", STORE, "%,.0f", 1, FIRST_READ_MILLIS);
         return table.lines();
@@ -220,10 +283,23 @@ final class ColdPart {
     private static void addWrites(FigureTable table, RedisWorkload step) {
         String title = step.title();
         table.row(title + ": keys written within the time limit", step.id(), "%,.0f", 1, ColdTurn.KEYS);
-        table.row(title + ": keys/s", step.id(), "%,.0f", 1, Series.PER_SECOND);
-        table.row(title + ": slowest second against the median", step.id(), "%.2f", 1, ColdTurn.SLOWEST_SECOND);
-        table.row(title + ": bytes to the device for each byte", step.id(), "%.2f", 1, ColdTurn.DEVICE_BYTES);
+        addRate(table, step);
+        table.row(
+                title + ": processor time for a key, of the servers / the clients, µs",
+                step.id(),
+                "%.1f",
+                1,
+                RedisLoad.CPU_MICROS,
+                ClosedLoop.CLIENT_MICROS);
+        table.row(title + ": entries that a follower lacks at the end", step.id(), "%,.0f", 1, ColdTurn.LAG_ENTRIES);
         addWaits(table, title, step.id());
+    }
+
+    private static void addRate(FigureTable table, RedisWorkload step) {
+        String title = step.title();
+        table.row(title + ": keys/s", step.id(), "%,.0f", 1, Series.PER_SECOND);
+        table.row(title + ": slowest second against the median", step.id(), "%.2f", 1, Series.SLOWEST_SECOND);
+        table.row(title + ": bytes to the device for each byte", step.id(), "%.2f", 1, ColdTurn.DEVICE_BYTES);
     }
 
     private static void addWaits(FigureTable table, String title, String id) {

@@ -7,29 +7,35 @@ import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
 import dev.varve.bench.harness.StealTime;
+import dev.varve.bench.peers.OverwriteTimeline.Sample;
 import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.function.IntUnaryOperator;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The turn of one server at one size in the part 'cold': load, requests, steady writes, overwrite, and a kill. Each
- * step has a share of the time limit. If the load is cut short, the later steps use the keys that it has written.
+ * The turn of one server or cluster at one size in the part 'cold': the load, and then the chosen steps. Each step has
+ * a share of the time limit. If the load is cut short, the later steps use the keys that it has written.
  */
 final class ColdTurn {
 
     static final RedisWorkload LOAD = workload("random load by MSET of 50", 64, 1.9);
-    static final RedisWorkload OVERWRITE = workload("overwriting half of the keys", 64, 2.7);
+    static final RedisWorkload OVERWRITE = workload("all overwrites", 64, 0);
+    static final RedisWorkload LAST_THIRD = workload("overwrites, last third", 64, 2);
+    static final RedisWorkload COLLECTING = workload("overwrites since garbage collection began", 64, 2);
     static final RedisWorkload FIRST_GETS = workload("GET, first run", 64, 1.2, "GET c:#");
     static final RedisWorkload GETS = workload("GET, second run", 64, 1.5, "GET c:#");
 
@@ -48,19 +54,30 @@ final class ColdTurn {
     static final String STORE = "store";
 
     static final String KEYS = "keys";
-    static final String SLOWEST_SECOND = "slowestSecond";
     static final String DEVICE_BYTES = "deviceBytesPerByte";
     static final String DEVICE_READS = "deviceReadsPerRequest";
     static final String DISK_BYTES = "diskBytesPerByte";
     static final String DISK_BYTES_MAX = "largestDiskBytesPerByte";
     static final String MEMORY_BYTES_MAX = "largestAnonymousBytes";
+    static final String LAG_ENTRIES = "followerLagEntries";
     static final String HEAP_BYTES = "liveHeapBytes";
     static final String FIRST_READ_MILLIS = "firstReadMillis";
 
-    /** The shares of the time limit. The rest is for the steady writes and the restart. */
+    /** The steps in the order in which they run. Their names are those of the command line. */
+    enum Step {
+        load,
+        requests,
+        steady,
+        overwrite,
+        kill
+    }
+
+    /** The share of the time limit for the load, if overwrites follow. */
     private static final double LOAD_SHARE = 0.55;
 
-    private static final double OVERWRITE_SHARE = 0.3;
+    /** All writes end within this share of the time limit. The rest is for the restart. */
+    private static final double WRITES_SHARE = 0.98;
+
     private static final double MERGES_SHARE = 0.03;
     private static final double REQUEST_SHARE = 0.015;
 
@@ -71,7 +88,7 @@ final class ColdTurn {
 
     private final RedisRun run;
     private final RedisServer server;
-    private final RedisProcess process;
+    private final RedisService process;
     private final ColdSize size;
     private final ColdPart.Settings settings;
     private final Results.Round round;
@@ -83,14 +100,17 @@ final class ColdTurn {
     /** The keys that the load has written: the first ones of its order. */
     private int loaded;
 
-    private long diskBytesMax;
+    /** For each node. */
+    private final long[] diskBytesMax;
+
+    private final long beginNanos = System.nanoTime();
     private long memoryBytesMax;
     private long progressNanos;
 
     ColdTurn(
             RedisRun run,
             RedisServer server,
-            RedisProcess process,
+            RedisService process,
             ColdSize size,
             ColdPart.Settings settings,
             Results.Round round)
@@ -101,7 +121,8 @@ final class ColdTurn {
         this.size = size;
         this.settings = settings;
         this.round = round;
-        this.device = new BlockDevice(process.directory());
+        this.device = new BlockDevice(process.directories().getFirst());
+        this.diskBytesMax = new long[process.directories().size()];
         this.order = new Permutation(size.keys());
     }
 
@@ -111,10 +132,52 @@ final class ColdTurn {
 
     /** Adds the figures to the round, step by step. */
     void measure() throws IOException {
-        loaded = write(LOAD, size.keys(), this::number, LOAD_SHARE);
+        Duration loadTime = time(has(Step.overwrite) ? LOAD_SHARE : WRITES_SHARE);
+        loaded = write(LOAD, size.keys(), this::number, loadTime, _ -> true).count();
         if (loaded == 0) {
             throw new Failure("The load has written no key.");
         }
+        try {
+            if (has(Step.requests)) {
+                requests();
+            }
+            if (has(Step.steady)) {
+                writeSteadily();
+            }
+            if (has(Step.overwrite)) {
+                overwrite();
+            }
+        } finally {
+            addSpace();
+        }
+        if (!process.servers().stream().allMatch(Process::isAlive)) {
+            throw new Failure("A server has ended. Its log is beside the report.");
+        }
+        if (has(Step.kill) && process instanceof RedisProcess single) {
+            say("kill -9");
+            add(STORE, FIRST_READ_MILLIS, single.millisToFirstRead(ColdSize.key(number(0))));
+        }
+    }
+
+    private boolean has(Step step) {
+        return settings.steps().contains(step);
+    }
+
+    /** Returns the name of the figure {@link #DISK_BYTES_MAX} for one node. */
+    static String diskBytesMaxOf(int node) {
+        return DISK_BYTES_MAX + "OfNode" + node;
+    }
+
+    private void addSpace() {
+        add(STORE, DISK_BYTES, sampleSpace() / size.bytes(loaded));
+        add(STORE, DISK_BYTES_MAX, Arrays.stream(diskBytesMax).max().orElseThrow() / size.bytes(loaded));
+        for (int node = 0; node < diskBytesMax.length; node++) {
+            add(STORE, diskBytesMaxOf(node), diskBytesMax[node] / size.bytes(loaded));
+        }
+        add(STORE, MEMORY_BYTES_MAX, (double) memoryBytesMax);
+    }
+
+    private void requests() throws IOException {
         awaitMerges();
         for (RedisWorkload workload : REQUESTS) {
             request(workload);
@@ -124,15 +187,29 @@ final class ColdTurn {
                     run.processes(), process.servers().getFirst());
             add(STORE, HEAP_BYTES, (double) bytes);
         }
-        writeSteadily();
-        // In the order of the load, old files would become dead as a whole, and no value would have to be moved.
-        Permutation shuffle = new Permutation(loaded);
-        var _ = write(OVERWRITE, loaded / 2, place -> number((int) shuffle.apply(place)), OVERWRITE_SHARE);
-        add(STORE, DISK_BYTES, sampleSpace() / size.bytes(loaded));
-        add(STORE, DISK_BYTES_MAX, diskBytesMax / size.bytes(loaded));
-        add(STORE, MEMORY_BYTES_MAX, (double) memoryBytesMax);
-        say("kill -9");
-        add(STORE, FIRST_READ_MILLIS, process.millisToFirstRead(ColdSize.key(number(0))));
+    }
+
+    /** Each key is drawn at random. In a fixed order, old files would die as a whole, and no value would move. */
+    private void overwrite() throws IOException {
+        OverwriteTimeline timeline = new OverwriteTimeline(
+                loaded,
+                size.bytes(diskBytesMax.length),
+                settings.window(),
+                server.isVarve() && size.needsGarbageCollection() ? () -> metric("varve_moved_bytes_total") : null);
+        RedisFill.Speed speed = write(
+                OVERWRITE,
+                OverwriteTimeline.ROUNDS * loaded,
+                _ -> number(ThreadLocalRandom.current().nextInt(loaded)),
+                time(WRITES_SHARE).minusNanos(System.nanoTime() - beginNanos),
+                timeline::add);
+        add(OVERWRITE.id(), Series.TIMES_OVERWRITTEN, (double) speed.count() / loaded);
+        round.add(LAST_THIRD.id(), column(), timeline.lastThird(speed.bySecond()));
+        round.add(COLLECTING.id(), column(), timeline.collecting(speed.bySecond()));
+    }
+
+    /** Returns the highest value of a metric, or NaN. */
+    private double metric(String name) {
+        return MetricsText.orEmpty(run.processes(), process).values(name).max().orElse(Double.NaN);
     }
 
     /** Returns the number of the key at a place of the load. */
@@ -144,50 +221,69 @@ final class ColdTurn {
         return Duration.ofNanos((long) (settings.limit().toNanos() * share));
     }
 
-    /** Writes keys until their share of the time is over. Returns how many it has written. */
-    private int write(RedisWorkload step, int count, IntUnaryOperator numbers, double share) throws IOException {
+    /**
+     * Writes keys until the time is over.
+     *
+     * @param goesOn gets a sample at the start, each second and at the end, and returns false to end the writes
+     */
+    private RedisFill.Speed write(
+            RedisWorkload step, int count, IntUnaryOperator numbers, Duration time, Predicate<Sample> goesOn) {
         say(step.title());
         run.processes().settle();
-        OptionalLong before = device.bytesWritten();
         WriteWaits waits = WriteWaits.of(run.processes(), process);
         StealTime steal = new StealTime();
         Writers writers = new Writers(process.port());
-        RedisFill.Speed speed = RedisFill.cold(
-                writers,
-                size,
-                count,
-                numbers,
-                time(share),
-                done -> progress(Report.count(done) + " of " + Report.count(count) + " keys", writers, waits));
+        double serverMicros = process.cpuMicros();
+        double clientMicros = clientMicros();
+        Sample first = new Sample(0, 0, deviceBytes());
+        var _ = goesOn.test(first);
+        long begin = System.nanoTime();
+        IntFunction<Sample> sample = done -> new Sample((System.nanoTime() - begin) / 1e9, done, deviceBytes());
+        RedisFill.Speed speed = RedisFill.cold(writers, size, count, numbers, time, done -> {
+            boolean wanted = goesOn.test(sample.apply(done));
+            progress(Report.count(done) + " of " + Report.count(count) + " keys", writers, waits);
+            return wanted;
+        });
+        var _ = goesOn.test(sample.apply(speed.count()));
         round.add(step.id(), column(), figures(speed));
         round.add(step.id(), column(), steal.figures());
+        add(step.id(), RedisLoad.CPU_MICROS, (process.cpuMicros() - serverMicros) / speed.count());
+        add(step.id(), ClosedLoop.CLIENT_MICROS, (clientMicros() - clientMicros) / speed.count());
+        add(step.id(), LAG_ENTRIES, metric("varve_peer_lag_entries"));
         ended(step.id(), step.title(), writers, waits);
         say(step.title() + ": " + slowestSeconds(speed.bySecond()));
         if (speed.count() < count) {
             say(step.title() + ": the time is over after " + Report.count(speed.count()) + " keys");
         }
         run.processes().settle();
-        if (before.isPresent() && speed.count() > 0) {
-            long written = device.bytesWritten().orElseThrow() - before.getAsLong();
-            add(step.id(), DEVICE_BYTES, written / size.bytes(speed.count()));
-        }
-        return speed.count();
+        double bytes = size.bytes(speed.count()) * diskBytesMax.length;
+        add(step.id(), DEVICE_BYTES, (deviceBytes() - first.deviceBytes()) / bytes);
+        return speed;
     }
 
-    /** A fill of less than a second has no slowest second. */
+    private static double clientMicros() {
+        return ProcessHandle.current()
+                        .info()
+                        .totalCpuDuration()
+                        .orElse(Duration.ZERO)
+                        .toNanos()
+                / 1e3;
+    }
+
+    /** Returns NaN if the store is not on a block device. */
+    private double deviceBytes() {
+        try {
+            return device.bytesWritten().stream().asDoubleStream().findFirst().orElse(Double.NaN);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
     static Map<String, Double> figures(RedisFill.Speed speed) {
-        double median = Results.median(speed.bySecond());
-        double slowest = Arrays.stream(speed.bySecond()).min().orElse(0);
-        double keys = speed.count();
-        return Double.isNaN(median)
-                ? Map.of(KEYS, keys, Series.PER_SECOND, speed.perSecond())
-                : Map.of(
-                        KEYS,
-                        keys,
-                        Series.PER_SECOND,
-                        speed.perSecond(),
-                        SLOWEST_SECOND,
-                        slowest / Math.max(1, median));
+        Map<String, Double> figures = new HashMap<>(Results.slowestSecond(speed.bySecond()));
+        figures.put(KEYS, (double) speed.count());
+        figures.put(Series.PER_SECOND, speed.perSecond());
+        return figures;
     }
 
     /** Names the three slowest seconds, which shows whether a dip is the start of a step, or comes again. */
@@ -254,19 +350,24 @@ final class ColdTurn {
     /** Called every second of a load. */
     private void progress(String done, Writers writers, WriteWaits before) {
         memoryBytesMax = Math.max(memoryBytesMax, process.anonymousBytes());
+        long diskBytes = sampleSpace();
         if (System.nanoTime() - progressNanos >= PROGRESS_NANOS) {
-            say(done + ", " + Report.count(sampleSpace() / 0x1p20) + " MiB on the disk, " + writers.failures()
+            say(done + ", " + Report.count(diskBytes / 0x1p20) + " MiB on the disk, " + writers.failures()
                     + " failed"
                     + WriteWaits.of(run.processes(), process).since(before).describe());
         }
     }
 
-    /** Returns the size of the store's files. */
+    /** Returns the size of the files of the largest node. */
     private long sampleSpace() {
         try {
-            long bytes = BlockDevice.allocatedBytes(process.directory());
-            diskBytesMax = Math.max(diskBytesMax, bytes);
-            return bytes;
+            long largest = 0;
+            for (int node = 0; node < diskBytesMax.length; node++) {
+                long bytes = BlockDevice.allocatedBytes(process.directories().get(node));
+                diskBytesMax[node] = Math.max(diskBytesMax[node], bytes);
+                largest = Math.max(largest, bytes);
+            }
+            return largest;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -276,8 +377,11 @@ final class ColdTurn {
         return size.column(server);
     }
 
+    /** Leaves out a figure that could not be measured. */
     private void add(String subject, String figure, double value) {
-        round.add(subject, column(), Map.of(figure, value));
+        if (Double.isFinite(value)) {
+            round.add(subject, column(), Map.of(figure, value));
+        }
     }
 
     private void say(String step) {

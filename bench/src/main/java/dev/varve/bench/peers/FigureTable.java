@@ -21,8 +21,16 @@ final class FigureTable {
         this.lines = RedisSection.head(title, columns);
     }
 
-    /** Adds a row with some figures of a workload, each divided by the unit. A dash stands for a missing figure. */
+    /**
+     * Adds a row with some figures of a workload, each divided by the unit. A dash stands for a missing figure. A row
+     * without any figure is left out.
+     */
     void row(String title, String workload, String format, double unit, String... figures) {
+        if (columns.stream()
+                .flatMap(column -> Arrays.stream(figures).map(figure -> new Series(workload, column, figure)))
+                .allMatch(series -> Double.isNaN(results.median(series)))) {
+            return;
+        }
         lines.add(RedisSection.row(
                 title,
                 columns,

@@ -18,9 +18,12 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
@@ -57,10 +60,14 @@ import picocli.CommandLine.Option;
                     + " processor time is that of all three servers.",
             "'cold' has random values, and one store on the disk at a time. Each server runs in a control group with"
                     + " little memory, which needs root and cgroups v1. Varve gets --memory; Kvrocks gets 3/16 of the"
-                    + " memory as its block cache, and three write buffers of 1/16. Eight clients load the data. Then"
-                    + " come reads, SETs at a fixed rate, overwrites of a random half of the keys, and a kill. The load"
-                    + " may take 55 %% of --cold-minutes, and the overwrites 30 %%; the table says how many keys each"
-                    + " has written. Any failed write fails the run. The servers' logs are kept beside the report."
+                    + " memory as its block cache, and three write buffers of 1/16. Eight clients load the data. The"
+                    + " steps that follow are reads and other requests, SETs at a fixed rate, random overwrites of three"
+                    + " times the data, and a kill. The load may take 55 %% of --cold-minutes, or nearly all without"
+                    + " overwrites; the table says how far each step came. The run fails if a write fails or a server"
+                    + " ends. The servers' logs are kept beside the report.",
+            "Overwrites are reported for their last third, and for the time since garbage collection began, which is"
+                    + " when Varve first moves values. For Kvrocks and for values of up to 256 bytes, that time begins"
+                    + " when half of the data is overwritten. The size of the files is sampled each second."
         })
 public final class RedisBench implements Callable<Integer> {
 
@@ -131,19 +138,33 @@ public final class RedisBench implements Callable<Integer> {
     private int idleSeconds;
 
     @Option(
-            names = "--cold-keys",
-            paramLabel = "N",
+            names = "--cold-sizes",
+            paramLabel = "KEYSxBYTES",
             split = ",",
-            description = "Numbers of keys in the part 'cold'. Larger sizes are compared with the smallest."
-                    + " Default: 2000000.")
-    private List<Integer> coldKeys = List.of(2_000_000);
+            description = "The stores of the part 'cold', each as its number of keys and the bytes of a value. A store"
+                    + " is compared with the smallest that has the same values. Default: 2000000x1024,8000000x100.")
+    private List<String> coldSizes = List.of("2000000x1024", "8000000x100");
 
     @Option(
-            names = "--cold-value-bytes",
+            names = "--cold-steps",
+            paramLabel = "STEP",
+            split = ",",
+            description = "Any of ${COMPLETION-CANDIDATES}. The load always runs. Default: all.")
+    private Set<ColdTurn.Step> coldSteps = EnumSet.allOf(ColdTurn.Step.class);
+
+    @Option(
+            names = "--cold-cluster",
+            description = "Runs Varve on three nodes in the part 'cold', each in its own control group, and without the"
+                    + " step 'kill'. Kvrocks stays one server.")
+    private boolean coldCluster;
+
+    @Option(
+            names = "--cold-window-minutes",
             paramLabel = "N",
-            defaultValue = "1024",
-            description = "Bytes of a value in the part 'cold'. Default: ${DEFAULT-VALUE}.")
-    private int coldValueBytes;
+            defaultValue = "10",
+            description = "The overwrites of the part 'cold' end at the latest this long after garbage collection has"
+                    + " begun. Default: ${DEFAULT-VALUE}.")
+    private int coldWindowMinutes;
 
     @Option(
             names = "--cold-minutes",
@@ -207,8 +228,8 @@ public final class RedisBench implements Callable<Integer> {
         Commands.bounds("--warm-up", warmUpSeconds, 0, 600);
         Commands.bounds("--keys", keys, 100, 20_000_000);
         Commands.bounds("--idle", idleSeconds, 0, 3_600);
-        coldKeys.forEach(count -> Commands.bounds("--cold-keys", count, 4_000, 1_000_000_000));
-        Commands.bounds("--cold-value-bytes", coldValueBytes, 1, 64 << 10);
+        coldSizes.forEach(ColdSize::parse);
+        Commands.bounds("--cold-window-minutes", coldWindowMinutes, 1, 1_440);
         Commands.bounds("--cold-minutes", coldMinutes, 1, 1_440);
         Commands.bounds("--cold-rate", coldPerSecond, FixedRate.PIPELINE, 1_000_000);
         Commands.bounds("--steady-seconds", steadySeconds, 1, 3_600);
@@ -342,15 +363,18 @@ public final class RedisBench implements Callable<Integer> {
             throws IOException {
         String obstacle = MemoryLimit.obstacle();
         if (obstacle == null) {
-            List<ColdSize> sizes = coldKeys.stream()
-                    .sorted()
+            List<ColdSize> sizes = coldSizes.stream()
+                    .map(ColdSize::parse)
                     .distinct()
-                    .map(count -> new ColdSize(count, coldValueBytes))
+                    .sorted(Comparator.comparingInt(ColdSize::keys))
                     .toList();
             ColdPart.Settings settings = new ColdPart.Settings(
                     sizes,
+                    coldSteps,
+                    coldCluster,
                     coldMebibytes,
                     Duration.ofMinutes(coldMinutes),
+                    Duration.ofMinutes(coldWindowMinutes),
                     coldPerSecond,
                     steadySeconds,
                     output.path("redis"));

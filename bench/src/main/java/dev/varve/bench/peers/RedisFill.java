@@ -1,18 +1,21 @@
 package dev.varve.bench.peers;
 
 import dev.varve.cli.Failure;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.function.IntUnaryOperator;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -45,6 +48,11 @@ final class RedisFill {
     /** Makes the commands for some numbers. */
     private interface Batch {
         List<List<String>> commands(IntStream numbers);
+    }
+
+    /** Makes the requests of one client, each for the places from {@code first} to before {@code end}. */
+    private interface Requests {
+        Writers.Request next(int first, int end);
     }
 
     RedisFill(int port) {
@@ -103,13 +111,18 @@ final class RedisFill {
      * counted and repeated.
      *
      * @param numbers returns the number of the key at each place from 0 to {@code count - 1}
-     * @param progress receives the number of written keys, about once a second
+     * @param goesOn receives the number of written keys about once a second, and returns false to end the fill
      */
     static Speed cold(
-            Writers writers, ColdSize size, int count, IntUnaryOperator numbers, Duration time, IntConsumer progress) {
-        Batch batch = command(
-                List.of("MSET"), place -> Stream.of(ColdSize.key(numbers.applyAsInt(place)), size.randomValue()));
-        return send(writers, count, batch, time, progress);
+            Writers writers, ColdSize size, int count, IntUnaryOperator numbers, Duration time, IntPredicate goesOn) {
+        Supplier<Requests> requests = () -> {
+            RandomMset mset = new RandomMset(size.valueBytes(), BATCH);
+            return (first, end) -> {
+                ByteBuffer command = mset.encode(first, end, numbers);
+                return connection -> connection.call(command);
+            };
+        };
+        return send(writers, count, requests, time, goesOn);
     }
 
     private static Batch command(List<String> head, IntFunction<Stream<String>> arguments) {
@@ -119,14 +132,17 @@ final class RedisFill {
 
     private void send(int count, Batch batch) {
         Writers writers = new Writers(port);
-        var _ = send(writers, count, batch, Duration.ofDays(1), _ -> {});
+        Requests requests = (first, end) -> connection -> connection.call(batch.commands(IntStream.range(first, end)));
+        var _ = send(writers, count, () -> requests, Duration.ofDays(1), _ -> true);
         String problem = writers.problem();
         if (problem != null) {
             throw new Failure("Cannot fill a server: " + problem);
         }
     }
 
-    private static Speed send(Writers writers, int count, Batch batch, Duration time, IntConsumer progress) {
+    private static Speed send(
+            Writers writers, int count, Supplier<Requests> ofClient, Duration time, IntPredicate goesOn) {
+        AtomicBoolean wanted = new AtomicBoolean(true);
         AtomicInteger next = new AtomicInteger();
         AtomicInteger done = new AtomicInteger();
         AtomicLong lastNanos = new AtomicLong(1);
@@ -135,12 +151,13 @@ final class RedisFill {
         writers.run(
                 CLIENTS,
                 client -> {
-                    while (System.nanoTime() - begin < time.toNanos() && next.get() < count) {
+                    Requests requests = ofClient.get();
+                    while (wanted.get() && System.nanoTime() - begin < time.toNanos() && next.get() < count) {
                         int first = next.getAndAdd(BATCH);
                         int end = Math.min(count, first + BATCH);
                         if (first < end) {
-                            List<List<String>> commands = batch.commands(IntStream.range(first, end));
-                            while (!client.send(commands)) {
+                            Writers.Request request = requests.next(first, end);
+                            while (!client.send(request)) {
                                 LockSupport.parkNanos(RETRY_NANOS);
                             }
                             long nanos = System.nanoTime() - begin;
@@ -150,7 +167,7 @@ final class RedisFill {
                         }
                     }
                 },
-                () -> progress.accept(done.get()));
+                () -> wanted.compareAndSet(true, goesOn.test(done.get())));
         double seconds = lastNanos.get() / 1e9;
         return new Speed(
                 done.get(),

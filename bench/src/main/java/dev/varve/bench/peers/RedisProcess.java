@@ -6,7 +6,6 @@ import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -81,12 +80,10 @@ final class RedisProcess implements RedisService {
         return millis;
     }
 
-    /** Copies the logs of the server into a directory. */
-    void copyLogs(Path target) throws IOException {
-        for (String each : List.of(name, logName)) {
-            Path log = processes.log(each);
-            Files.copy(log, target.resolve(log.getFileName()), StandardCopyOption.REPLACE_EXISTING);
-        }
+    @Override
+    public void copyLogs(Path target) throws IOException {
+        processes.copyLog(name, target);
+        processes.copyLog(logName, target);
     }
 
     @Override
@@ -94,8 +91,9 @@ final class RedisProcess implements RedisService {
         return port;
     }
 
-    Path directory() {
-        return processes.directory().resolve(name);
+    @Override
+    public List<Path> directories() {
+        return List.of(processes.directory().resolve(name));
     }
 
     @Override

@@ -51,12 +51,16 @@ enum RedisServer {
 
     /** Returns the command that starts the server with options for little memory. Not for Valkey. */
     List<String> limitedCommand(Path varve, String directory, int port, int mebibytes) {
-        String options = isVarve()
-                ? "--memory " + mebibytes + "MiB"
-                : "--rocksdb.block_cache_size " + mebibytes * 3 / 16 + " --rocksdb.write_buffer_size " + mebibytes / 16
-                        + " --rocksdb.max_write_buffer_number 3";
-        return Stream.concat(command(varve, directory, port).stream(), words(options).stream())
+        return Stream.concat(command(varve, directory, port).stream(), memoryOptions(mebibytes).stream())
                 .toList();
+    }
+
+    List<String> memoryOptions(int mebibytes) {
+        return words(
+                isVarve()
+                        ? "--memory " + mebibytes + "MiB"
+                        : "--rocksdb.block_cache_size " + mebibytes * 3 / 16 + " --rocksdb.write_buffer_size "
+                                + mebibytes / 16 + " --rocksdb.max_write_buffer_number 3");
     }
 
     /** Returns the command that starts a build of Varve. */

@@ -2,6 +2,8 @@ package dev.varve.bench.peers;
 
 import dev.varve.bench.harness.ProcessMemory;
 import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
@@ -24,6 +26,12 @@ interface RedisService extends Closeable {
     String http();
 
     List<Process> servers();
+
+    /** Returns the data directory of each server. */
+    List<Path> directories();
+
+    /** Copies the logs of the servers into a directory. */
+    void copyLogs(Path target) throws IOException;
 
     /** Returns the commands that a client sends after each write, so that it waits until the write is safe. */
     default List<List<String>> afterWrite() {

@@ -3,19 +3,23 @@ package dev.varve.bench.peers;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.ServerStarter;
 import dev.varve.bench.harness.VarveCluster;
+import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiFunction;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Three servers with the same data. A write counts when two of them have it, and each syncs every write. */
 final class Replicas implements RedisService {
 
-    private static final int COUNT = 3;
+    static final int COUNT = 3;
+
     private static final Duration START = Duration.ofMinutes(2);
 
     private final Processes processes;
@@ -40,6 +44,17 @@ final class Replicas implements RedisService {
      * @param options further options for {@code varve server}
      */
     static Replicas ofVarve(Processes processes, String name, Path launcher, List<String> options) throws IOException {
+        return ofVarve(processes, name, launcher, options, (_, command) -> command);
+    }
+
+    /** @param wrapper gets the number and the command of a node, and returns the command to run */
+    static Replicas ofVarve(
+            Processes processes,
+            String name,
+            Path launcher,
+            List<String> options,
+            BiFunction<Integer, List<String>, List<String>> wrapper)
+            throws IOException {
         Replicas cluster = new Replicas(processes, name);
         List<String> http = addresses();
         List<String> raft = addresses();
@@ -48,9 +63,14 @@ final class Replicas implements RedisService {
                     RedisServer.varve(launcher, cluster.name(node), http.get(node), cluster.ports.get(node)));
             command.addAll(VarveCluster.options(raft, node));
             command.addAll(options);
-            cluster.start(node, command);
+            cluster.start(node, wrapper.apply(node, command));
         }
-        cluster.http = VarveCluster.awaitLeader(cluster.starter, cluster.name(0), http);
+        try {
+            cluster.http = VarveCluster.awaitLeader(cluster.starter, cluster.name(0), http);
+        } catch (Failure e) {
+            cluster.close(); // A control group cannot be removed while a node runs in it.
+            throw e;
+        }
         cluster.leader = http.indexOf(cluster.http);
         return cluster;
     }
@@ -102,6 +122,20 @@ final class Replicas implements RedisService {
     @Override
     public List<Process> servers() {
         return servers;
+    }
+
+    @Override
+    public List<Path> directories() {
+        return IntStream.range(0, COUNT)
+                .mapToObj(node -> processes.directory().resolve(name(node)))
+                .toList();
+    }
+
+    @Override
+    public void copyLogs(Path target) throws IOException {
+        for (int node = 0; node < COUNT; node++) {
+            processes.copyLog(name(node), target);
+        }
     }
 
     /** Varve answers a write when a majority has it. Valkey must be asked to wait for a replica. */

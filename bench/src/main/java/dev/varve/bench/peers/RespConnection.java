@@ -12,6 +12,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.util.List;
 
 /** A connection to a Redis port of this machine. Each character of a word stands for one byte. Not thread-safe. */
@@ -60,6 +61,13 @@ final class RespConnection implements Closeable {
             last = reply();
         }
         return last;
+    }
+
+    /** Like {@link #call(List)}, for one command that is already encoded in a buffer of the heap. */
+    String call(ByteBuffer command) throws IOException {
+        socket.getOutputStream()
+                .write(command.array(), command.arrayOffset() + command.position(), command.remaining());
+        return reply();
     }
 
     private void writeLine(String line) throws IOException {

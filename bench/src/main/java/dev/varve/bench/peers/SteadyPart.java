@@ -110,7 +110,7 @@ final class SteadyPart {
     }
 
     private static Set<Path> segments(RedisProcess process) {
-        try (Stream<Path> files = Files.list(process.directory())) {
+        try (Stream<Path> files = Files.list(process.directories().getFirst())) {
             return files.filter(file -> file.toString().endsWith(".log")).collect(Collectors.toSet());
         } catch (IOException e) {
             throw new UncheckedIOException(e);

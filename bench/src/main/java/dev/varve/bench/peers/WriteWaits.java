@@ -1,9 +1,6 @@
 package dev.varve.bench.peers;
 
 import dev.varve.bench.harness.Processes;
-import dev.varve.bench.harness.ServerStarter;
-import dev.varve.cli.Failure;
-import java.io.UncheckedIOException;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
@@ -22,15 +19,7 @@ record WriteWaits(Map<String, Double> seconds) {
 
     /** Reads the metrics of a server. Has no figures for a peer, or if a stalled server does not answer. */
     static WriteWaits of(Processes processes, RedisService service) {
-        String http = service.http();
-        if (http == null) {
-            return parse("");
-        }
-        try (ServerStarter client = new ServerStarter(processes)) {
-            return parse(client.get("http://" + http + "/metrics").body());
-        } catch (Failure | UncheckedIOException e) {
-            return parse("");
-        }
+        return parse(MetricsText.orEmpty(processes, service).text());
     }
 
     static WriteWaits parse(String metrics) {

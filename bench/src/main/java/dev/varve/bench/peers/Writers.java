@@ -35,6 +35,11 @@ final class Writers {
         void run(Client client) throws IOException;
     }
 
+    /** Sends a pipeline, and returns the first line of its last reply. */
+    interface Request {
+        String send(RespConnection connection) throws IOException;
+    }
+
     /** One connection, which is replaced after a failure. */
     final class Client implements Closeable {
 
@@ -42,15 +47,19 @@ final class Writers {
 
         private Client() throws IOException {}
 
+        boolean send(List<List<String>> commands) throws IOException {
+            return send(open -> open.call(commands));
+        }
+
         /**
          * Sends a pipeline, and waits for its replies.
          *
          * @return false if it has failed
          * @throws Failure if the clients have had too many failures
          */
-        boolean send(List<List<String>> commands) throws IOException {
+        boolean send(Request request) throws IOException {
             try {
-                var _ = connection.call(commands);
+                var _ = request.send(connection);
                 return true;
             } catch (Failure | IOException e) {
                 firstFailure.compareAndSet(null, String.valueOf(e.getMessage()));

@@ -116,7 +116,7 @@ class WritersTest {
     void aFailedWriteIsCountedAndRepeated() {
         Writers writers = serve(number -> number == 3 ? "-UNKNOWN the deadline has passed" : OK);
         RedisFill.Speed speed =
-                RedisFill.cold(writers, new ColdSize(990, 7), 990, place -> place, Duration.ofHours(1), _ -> {});
+                RedisFill.cold(writers, new ColdSize(990, 7), 990, place -> place, Duration.ofHours(1), _ -> true);
         assertThat(speed.count()).isEqualTo(990);
         assertThat(commands).hasSize(21).allMatch(words -> words.get(2).length() == 7);
         assertThat(writtenKeys()).containsExactlyInAnyOrderElementsOf(firstKeys(990));
@@ -127,9 +127,29 @@ class WritersTest {
     void aLoadEndsWithItsTimeAndHasThenWrittenTheFirstKeys() {
         Writers writers = serve(_ -> after(Duration.ofMillis(20)));
         RedisFill.Speed speed = RedisFill.cold(
-                writers, new ColdSize(1_000_000, 1), 1_000_000, place -> place, Duration.ofMillis(300), _ -> {});
+                writers, new ColdSize(1_000_000, 1), 1_000_000, place -> place, Duration.ofMillis(300), _ -> true);
         assertThat(speed.count()).isLessThan(1_000_000);
         assertThat(writtenKeys()).containsExactlyInAnyOrderElementsOf(firstKeys(speed.count()));
+    }
+
+    @Test
+    void aLoadEndsWhenItIsNoLongerWanted() {
+        Writers writers = serve(_ -> after(Duration.ofMillis(20)));
+        RedisFill.Speed speed = RedisFill.cold(
+                writers, new ColdSize(1_000_000, 1), 1_000_000, place -> place, Duration.ofHours(1), _ -> false);
+        assertThat(speed.count()).isLessThan(1_000_000);
+        assertThat(writtenKeys()).hasSize(speed.count());
+    }
+
+    @Test
+    void noTwoValuesOfALoadAreEqual() {
+        var _ = RedisFill.cold(serve(_ -> OK), new ColdSize(990, 21), 990, _ -> 7, Duration.ofHours(1), _ -> true);
+        assertThat(writtenKeys()).containsExactly(ColdSize.key(7));
+        assertThat(commands.stream()
+                        .flatMap(List::stream)
+                        .filter(word -> word.length() == 21)
+                        .distinct())
+                .hasSize(990);
     }
 
     @Test
