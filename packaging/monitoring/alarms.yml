@@ -84,6 +84,15 @@ groups:
           summary: "The p99 of fsync on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
           manual: docs/operations/server.md#writes-are-slow
 
+      # With shards, the times of all replicas of a node add up.
+      - alert: VarveWritesStall
+        expr: increase(varve_write_stall_seconds_total[5m]) > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes on {{ $labels.instance }} have stood still, waiting for: {{ $labels.reason }}."
+          manual: docs/operations/server.md#writes-are-slow
+
       - alert: VarveOutcomesUnknown
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="outcome-unknown"}[5m])) > 0
         for: 5m

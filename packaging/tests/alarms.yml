@@ -21,6 +21,8 @@ tests:
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.01"}', values: 0+999x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="1.0"}', values: 0+1000x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="+Inf"}', values: 0+1000x120}
+      - {series: 'varve_write_stall_seconds_total{job="kv", instance="a", reason="disk"}', values: 500+1x120}
+      - {series: 'varve_write_delay_seconds_total{job="kv", instance="a", reason="space"}', values: 0+50x120}
       - {series: 'varve_damaged_places{job="kv", instance="a"}', values: 0x120}
       - {series: 'varve_replicas_differ{job="kv", instance="a"}', values: 0x120}
       - {series: 'varve_requests_waiting_for_memory{job="kv", instance="a"}', values: 0x120}
@@ -61,6 +63,8 @@ tests:
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.1"}', values: 0+95x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.2"}', values: 0+100x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="+Inf"}', values: 0+100x120}
+      - {series: 'varve_write_stall_seconds_total{job="kv", instance="a", reason="disk"}', values: 0x120}
+      - {series: 'varve_write_stall_seconds_total{job="kv", instance="a", reason="flush"}', values: 0x117 15x2}
       - {series: 'varve_damaged_places{job="kv", instance="a"}', values: 2x120}
       - {series: 'varve_replicas_differ{job="kv", instance="a"}', values: 1x120}
       - {series: 'varve_requests_waiting_for_memory{job="kv", instance="a"}', values: 7x120}
@@ -96,6 +100,7 @@ tests:
           - {labels: '{alertname="VarveDiskFull"}', value: 1}
           - {labels: '{alertname="VarveDiskFails"}', value: 1}
           - {labels: '{alertname="VarveDiskSlow"}', value: 1}
+          - {labels: '{alertname="VarveWritesStall"}', value: 1}
           - {labels: '{alertname="VarveOutcomesUnknown"}', value: 1}
           - {labels: '{alertname="VarveInternalErrors"}', value: 1}
           - {labels: '{alertname="VarveRequestsMeetDamage"}', value: 1}

@@ -189,6 +189,7 @@ final class ClientPorts {
                         admin,
                         backups,
                         syncs,
+                        environment.allocator(),
                         loops.metrics(),
                         gauges(watches, waits, more),
                         loops.network().traffic().busiest()::report),

@@ -10,6 +10,7 @@ import dev.varve.replication.node.ShardHost;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.backup.BackupService;
 import dev.varve.storage.engine.NodeResources;
+import dev.varve.storage.memory.Allocator;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.expositionformats.ExpositionFormats;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
@@ -31,6 +32,7 @@ public final class MetricsPage {
     private final ClusterAdmin admin;
     private final BackupService backups;
     private final LogSyncMetrics syncs;
+    private final Allocator allocator;
     private final List<LoopMetrics> loops;
     private final List<Gauge> gauges;
     private final Supplier<TopLoad> load;
@@ -52,6 +54,7 @@ public final class MetricsPage {
             ClusterAdmin admin,
             BackupService backups,
             LogSyncMetrics syncs,
+            Allocator allocator,
             List<LoopMetrics> loops,
             List<Gauge> gauges,
             Supplier<TopLoad> load) {
@@ -59,6 +62,7 @@ public final class MetricsPage {
         this.admin = admin;
         this.backups = backups;
         this.syncs = syncs;
+        this.allocator = allocator;
         this.loops = List.copyOf(loops);
         this.gauges = List.copyOf(gauges);
         this.load = load;
@@ -97,6 +101,7 @@ public final class MetricsPage {
                 "Always 1. The label is the version of this server.",
                 "version",
                 ClusterView.BUILD));
+        metrics.addAll(AllocatorMetrics.collect(allocator));
         metrics.addAll(JvmMetrics.collect());
         return new MetricSnapshots(metrics);
     }

@@ -82,6 +82,9 @@ public final class Allocator {
     private final long[] held = new long[URGENT_FIRST.size()];
 
     @GuardedBy("this")
+    private final long[] refusals = new long[URGENT_FIRST.size()];
+
+    @GuardedBy("this")
     private final SequencedSet<Account> waiting = new LinkedHashSet<>();
 
     /**
@@ -151,6 +154,16 @@ public final class Allocator {
         return waiting.size();
     }
 
+    /** Returns the number of accounts of a purpose that wait. */
+    public synchronized long waiting(Purpose purpose) {
+        return waiting.stream().filter(account -> account.purpose == purpose).count();
+    }
+
+    /** Returns how many charges of a purpose were refused for lack of memory. Most of them wait, and try again. */
+    public synchronized long refusals(Purpose purpose) {
+        return refusals[purpose.ordinal()];
+    }
+
     /** Returns whether an account of a purpose waits. */
     public synchronized boolean isWanted(Purpose purpose) {
         return waiting.stream().anyMatch(account -> account.purpose == purpose);
@@ -183,8 +196,11 @@ public final class Allocator {
         account.used = true;
         synchronized (this) {
             long more = Math.max(0, bytes - account.creditBytes);
-            if (account.closed
-                    || (more > 0 && !(fits(account, more, passes) && (passes || !hasQueue(account.purpose))))) {
+            if (account.closed) {
+                return false;
+            }
+            if (more > 0 && !(fits(account, more, passes) && (passes || !hasQueue(account.purpose)))) {
+                refusals[account.purpose.ordinal()]++;
                 return false;
             }
             account.creditBytes -= bytes - more;
@@ -228,6 +244,9 @@ public final class Allocator {
     void await(Account account, long bytes, Runnable granted) {
         requireAmount(bytes);
         if (bytes > bytesMax(account.purpose)) {
+            synchronized (this) {
+                refusals[account.purpose.ordinal()]++;
+            }
             throw new MemoryRefusedException(bytes, bytesMax(account.purpose));
         }
         account.used = true;
