@@ -1,6 +1,5 @@
 package dev.varve.commands;
 
-import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView.KeyVisitor;
@@ -68,7 +67,8 @@ final class KeyScan {
         }
         Iterator<byte[]> own = writtenIn(range).iterator();
         byte[] next = own.hasNext() ? own.next() : null;
-        try (StoredCursor cursor = prior.scan(range)) {
+        long absent = 0;
+        try (StoredCursor cursor = prior.scan(range).pausing()) {
             while (true) {
                 byte[] key = StoredRows.next(cursor, prior) ? cursor.key() : null;
                 boolean isOwn = false;
@@ -85,9 +85,11 @@ final class KeyScan {
                     return true;
                 } else if (!isOwn) {
                     count(key);
-                    if (!changes.hides(key)
-                            && !prior.isGone(key, cursor.deadlineMicros())
-                            && !visitor.visit(key, () -> Head.typeAt(cursor))) {
+                    boolean isAbsent = !cursor.isPause() && (changes.hides(key) || prior.isGone(cursor));
+                    boolean goesOn = isAbsent
+                            ? ++absent % StoredCursor.PAUSE_KEYS != 0 || visitor.pause(key)
+                            : StoredRows.show(cursor, visitor);
+                    if (!goesOn) {
                         return false;
                     }
                 }

@@ -16,6 +16,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -167,14 +168,26 @@ final class LockedRead implements Operation, Role {
         return descending ? Order.DESCENDING : Order.ASCENDING;
     }
 
-    /** Reads the first items of a cursor. No key in the result has a deadline, since it is judged here. */
+    /**
+     * Reads the first items of a cursor. No key in the result has a deadline, since it is judged here. A page ends at
+     * a pause, if all nodes know pauses.
+     */
     private static Entries page(WriteView view, StoredCursor cursor, boolean ofRows, int itemsMax) {
         List<Item> items = new ArrayList<>();
         long bytes = 0;
+        int expired = 0;
+        boolean pauses = view.state.level() >= ClusterLevel.VERSION_0_7;
+        if (pauses) {
+            cursor.pausing();
+        }
         while (StoredRows.next(cursor, view.prior())) {
             view.spend(1);
             byte[] key = cursor.key();
-            if (!view.prior().isGone(key, cursor.deadlineMicros())) {
+            boolean isGone = view.prior().isGone(cursor);
+            if (cursor.isPause() || (pauses && isGone && ++expired == StoredCursor.PAUSE_KEYS)) {
+                items.add(new Item(key, Stored.PAUSE));
+                return new Entries(items, true);
+            } else if (!isGone) {
                 int length = cursor.valueLength();
                 boolean withValue = cursor.isHead() || (ofRows && length <= ShardReply.SHORT_BYTES);
                 long itemBytes = (long) ITEM_BYTES + key.length + (withValue ? length : 0);

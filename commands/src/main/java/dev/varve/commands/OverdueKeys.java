@@ -8,7 +8,6 @@ import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.DeadlineRow;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Hides keys whose deadline has passed from readers, until {@link KeyExpiry} has deleted them. The log decides, not a
@@ -117,17 +116,16 @@ public final class OverdueKeys {
             private volatile long passedMicros = -1;
 
             @Override
-            public boolean test(byte[] key, long deadlineMicros, long revision) {
+            public boolean hasPassed(long deadlineMicros, long revision) {
                 if (passedMicros < 0) {
                     passedMicros = Math.max(byClockMicros, loggedMicros(revision));
                 }
-                return deadlineMicros <= passedMicros && store.reader().expires(key, deadlineMicros, revision);
+                return deadlineMicros <= passedMicros;
             }
 
             @Override
-            public @Nullable Boolean testResident(byte[] key, long deadlineMicros, long revision) {
-                boolean isLive = deadlineMicros > byClockMicros && !mayBeOverdue(deadlineMicros, consistency);
-                return isLive ? false : null;
+            public boolean isSurelyAhead(long deadlineMicros) {
+                return deadlineMicros > byClockMicros && !mayBeOverdue(deadlineMicros, consistency);
             }
         });
     }

@@ -384,11 +384,13 @@ final class PriorState extends RunMemory {
     }
 
     /** Returns whether a committed key that a scan has met has expired. The command need not own the key. */
-    boolean isGone(byte[] key, long deadlineMicros) {
+    boolean isGone(StoredCursor at) {
+        byte[] key = at.key();
+        long deadlineMicros = at.deadlineMicros();
         if (deadlineMicros == 0 || deadlineMicros > nowMicros()) {
             return false;
         }
-        if (!isIndexed(state.keys(), key, deadlineMicros) && systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
+        if (!at.isSureToExpire() && systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
             return state.keys().find(key, false) == null; // Expiry may have deleted both since the scan began.
         }
         latestExpiredMicros = Math.max(latestExpiredMicros, deadlineMicros);

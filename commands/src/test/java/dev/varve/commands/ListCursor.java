@@ -22,6 +22,16 @@ final class ListCursor implements StoredCursor {
     }
 
     @Override
+    public StoredCursor pausing() {
+        return this;
+    }
+
+    @Override
+    public boolean isPause() {
+        return false;
+    }
+
+    @Override
     public boolean next() {
         whileReading.run();
         current = entries.hasNext() ? entries.next() : null;

@@ -4,9 +4,11 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoredCursor;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -16,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param pattern null for all keys
  * @param type the name of the type in small letters; null for all types
- * @param count how many keys one call looks at
+ * @param count how many keys one call looks at. Deleted and expired keys count at each pause of the cursor
  */
 public record KeySearch(
         long cursor, @Nullable Glob pattern, @Nullable String type, long count) {
@@ -119,19 +121,15 @@ public record KeySearch(
 
     private static void dbsize(Call call, ReplyWriter out) {
         long[] keys = {0};
-        ALL.visit(call, null, (key, type) -> ++keys[0] > 0);
+        ALL.visit(call, null, (key, type) -> ++keys[0] > 0, () -> false);
         out.integer(keys[0]);
     }
 
     /** @param after only keys that follow this one; null for all */
-    private void visit(Call call, byte @Nullable [] after, KeyView.KeyVisitor visitor) {
-        boolean[] wantsMore = {true};
+    private void visit(Call call, byte @Nullable [] after, KeyView.KeyVisitor visitor, BooleanSupplier isDone) {
         for (KeyRange range : call.database().ranges(prefix())) {
-            if (wantsMore[0]) {
-                call.view().scanKeys(after == null ? range : range.after(after), (key, found) -> {
-                    wantsMore[0] = visitor.visit(key, found);
-                    return wantsMore[0];
-                });
+            if (!isDone.getAsBoolean()) {
+                call.view().scanKeys(after == null ? range : range.after(after), visitor);
             }
         }
     }
@@ -160,9 +158,17 @@ public record KeySearch(
             this.call = call;
         }
 
+        @Override
+        public boolean pause(byte[] key) {
+            last = key;
+            seen += StoredCursor.PAUSE_KEYS;
+            hasMore = seen > search.count;
+            return !hasMore;
+        }
+
         /** Returns the last key that it has looked at; null if no key follows. */
         byte @Nullable [] read(byte @Nullable [] after) {
-            search.visit(call, after, this);
+            search.visit(call, after, this, () -> hasMore);
             return hasMore ? last : null;
         }
 

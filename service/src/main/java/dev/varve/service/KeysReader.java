@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.operations.KeyType;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoredCursor;
 import java.util.List;
 import java.util.function.Supplier;
 
@@ -18,6 +19,11 @@ public interface KeysReader extends ReadRequest {
      * @return false if the reader does not take this key, and wants no more
      */
     boolean key(byte[] key, Supplier<KeyType> type);
+
+    /** Returns whether to go on after a {@linkplain StoredCursor#pausing pause} at this absent key. */
+    default boolean pause(byte[] key) {
+        return true;
+    }
 
     /**
      * There are no more keys, or the reader wants no more.

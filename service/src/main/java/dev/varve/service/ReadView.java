@@ -429,11 +429,10 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         spend(caller.user().rights().size());
         ScanLimit limit = scans == null ? new ScanLimit() : scans;
         scans = limit;
-        KeyVisitor counting = (key, type) -> {
+        KeyVisitor counting = visitor.counting(key -> {
             spend(1);
             limit.count(key);
-            return visitor.visit(key, type);
-        };
+        });
         for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
             if (!(spanning == null
                     ? scan(readable, counting)
@@ -445,14 +444,13 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     /** Returns whether the visitor wants to go on. */
     private boolean scan(KeyRange range, KeyVisitor visitor) {
-        try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false)) {
+        try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false).pausing()) {
             if (reading.checksKeys() && (!reading.descriptor().has(range) || reading.meetsPrepared(range))) {
                 throw new Stop(Need.SHARDS);
             }
-            Supplier<KeyType> type = () -> Head.typeAt(cursor);
             while (StoredRows.next(cursor, this)) {
                 requireTime(cursor.deadlineMicros());
-                if (!visitor.visit(cursor.key(), type)) {
+                if (!StoredRows.show(cursor, visitor)) {
                     return false;
                 }
             }

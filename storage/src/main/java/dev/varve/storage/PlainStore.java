@@ -65,8 +65,7 @@ final class PlainStore extends Store {
     @Override
     public Snapshot snapshot() {
         long now = nowMicros();
-        return reader().snapshot((key, deadlineMicros, revision) ->
-                deadlineMicros <= now && reader().expires(key, deadlineMicros, revision));
+        return reader().snapshot((deadlineMicros, _) -> deadlineMicros <= now);
     }
 
     @Override

@@ -28,6 +28,22 @@ sealed class StoreCursor implements StoredCursor permits AssemblingCursor {
     }
 
     @Override
+    public StoredCursor pausing() {
+        var _ = reader.pausing();
+        return this;
+    }
+
+    @Override
+    public boolean isPause() {
+        return current().entry().isTombstone();
+    }
+
+    @Override
+    public boolean isSureToExpire() {
+        return current().entry().isSureToExpire();
+    }
+
+    @Override
     public boolean next() {
         openCheck.run();
         try {

@@ -41,24 +41,25 @@ public final class StoreReader {
     /** Hides no key. */
     static final Expired NONE = new Expired() {
         @Override
-        public boolean test(byte[] key, long deadlineMicros, long revision) {
+        public boolean hasPassed(long deadlineMicros, long revision) {
             return false;
         }
 
         @Override
-        public Boolean testResident(byte[] key, long deadlineMicros, long revision) {
-            return false;
+        public boolean isSurelyAhead(long deadlineMicros) {
+            return true;
         }
     };
 
-    /** Tells whether a key with a deadline has expired as of a registered revision. May read the disk. */
+    /** Judges the deadlines that the reads of a snapshot meet. */
     @FunctionalInterface
     public interface Expired {
-        boolean test(byte[] key, long deadlineMicros, long revision);
+        /** Returns whether a deadline has passed as of a registered revision. May read the disk. */
+        boolean hasPassed(long deadlineMicros, long revision);
 
-        /** Like {@link #test}, but returns null instead of waiting for the disk. */
-        default @Nullable Boolean testResident(byte[] key, long deadlineMicros, long revision) {
-            return null;
+        /** Returns true only if a deadline has not passed. Never waits for the disk. */
+        default boolean isSurelyAhead(long deadlineMicros) {
+            return false;
         }
     }
 
@@ -253,7 +254,7 @@ public final class StoreReader {
         counters.read();
         try {
             StateMachine.Found found = state.get(Frames.USER, key, revision, false);
-            if (found == null || (found.deadlineMicros() != 0 && expired.test(key, found.deadlineMicros(), revision))) {
+            if (found == null || hasExpired(key, found.deadlineMicros(), revision, expired)) {
                 return null;
             }
             if (found.attributes()) {
@@ -381,7 +382,8 @@ public final class StoreReader {
         RangeReader entries = withValues
                 ? state.range(start, end, ascending, revision)
                 : state.index(start, end, ascending, revision);
-        return entries.skipping(item -> expired.test(item.key(), item.entry().deadlineMicros(), revision));
+        return entries.skipping(item -> expired.hasPassed(item.entry().deadlineMicros(), revision)
+                && expires(item.key(), item.entry(), revision));
     }
 
     /** Reads the value of an entry that a cursor has found. It looks again, since the value may have moved. */
@@ -406,12 +408,20 @@ public final class StoreReader {
         }
     }
 
-    /** Returns whether a key with this deadline expires, as of a registered revision. May wait for the disk. */
-    public boolean expires(byte[] key, long deadlineMicros, long revision) {
+    /** Returns whether a key with this deadline, 0 for none, has expired. May wait for the disk. */
+    boolean hasExpired(byte[] key, long deadlineMicros, long revision, Expired expired) {
+        if (deadlineMicros == 0 || !expired.hasPassed(deadlineMicros, revision)) {
+            return false;
+        }
+        IndexEntry entry = entry(Frames.USER, key, revision, false, _ -> false);
+        return entry != null && expires(key, entry, revision);
+    }
+
+    /** Returns whether a key expires at its deadline, as of a registered revision. May wait for the disk. */
+    private boolean expires(byte[] key, IndexEntry entry, long revision) {
         try {
-            IndexEntry entry = state.read(Frames.USER, key, revision, false, any -> false);
-            return (entry != null && entry.isIndexed())
-                    || state.get(Frames.SYSTEM, DeadlineRow.of(deadlineMicros, key), revision, false) != null;
+            return entry.isSureToExpire()
+                    || state.get(Frames.SYSTEM, DeadlineRow.of(entry.deadlineMicros(), key), revision, false) != null;
         } catch (IOException e) {
             throw failure(e);
         }

@@ -67,11 +67,11 @@ final class StoreSnapshot implements Snapshot {
     @Nullable
     Stored read(int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue) {
         Stored found = reader.read(keyspace, key, revision, resident, wantsValue);
-        if (found != null && found.deadlineMicros() != 0) {
-            Boolean gone = resident
-                    ? expired.testResident(key, found.deadlineMicros(), revision)
-                    : Boolean.valueOf(expired.test(key, found.deadlineMicros(), revision));
-            found = gone == null ? Stored.COLD : gone ? null : found;
+        long deadlineMicros = found == null ? 0 : found.deadlineMicros();
+        if (resident) {
+            found = deadlineMicros == 0 || expired.isSurelyAhead(deadlineMicros) ? found : Stored.COLD;
+        } else if (reader.hasExpired(key, deadlineMicros, revision, expired)) {
+            found = null;
         }
         check();
         return found;

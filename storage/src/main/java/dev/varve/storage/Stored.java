@@ -18,6 +18,14 @@ public record Stored(long revision, long deadlineMicros, boolean isHead, int len
     /** The answer may need the disk. */
     public static final Stored COLD = new Stored(-1, 0, false, 0, null);
 
+    /** In a page of keys from another node: the key is a {@linkplain StoredCursor#pausing pause}. */
+    public static final Stored PAUSE = new Stored(0, 0, false, 0, null);
+
+    /** True for {@link #PAUSE}. */
+    public boolean isPause() {
+        return revision == 0;
+    }
+
     /** True for {@link #COLD}. */
     public boolean isCold() {
         return revision < 0;

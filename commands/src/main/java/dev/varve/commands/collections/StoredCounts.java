@@ -180,7 +180,7 @@ public final class StoredCounts {
         if (rows == null) {
             return null;
         }
-        try (Snapshot snapshot = store.reader().snapshot((_, _, _) -> false)) {
+        try (Snapshot snapshot = store.reader().snapshot((_, _) -> false)) {
             Buckets buckets = fill(rows, request, snapshot, costs);
             return buckets == null || pending == null
                     ? buckets

@@ -1,5 +1,6 @@
 package dev.varve.commands.collections;
 
+import dev.varve.commands.operations.KeyView.KeyVisitor;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
@@ -101,6 +102,11 @@ public record StoredRows(StoredKeys keys, ReadCosts costs, boolean scansInMemory
         public void spend(int steps) {
             costs.spend(steps, 0);
         }
+    }
+
+    /** Shows a visitor the key or the pause at which a cursor stands. Returns whether it wants to go on. */
+    public static boolean show(StoredCursor at, KeyVisitor visitor) {
+        return at.isPause() ? visitor.pause(at.key()) : visitor.visit(at.key(), () -> Head.typeAt(at));
     }
 
     /** Moves a cursor, and accounts for the time if it has to read. */

@@ -3,6 +3,8 @@ package dev.varve.commands.operations;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoredCursor;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -112,6 +114,29 @@ public interface KeyView {
          * @param type reads the type of the key; valid only during the call
          */
         boolean visit(byte[] key, Supplier<KeyType> type);
+
+        /** Returns whether to go on after a {@linkplain StoredCursor#pausing pause} at this absent key. */
+        default boolean pause(byte[] key) {
+            return true;
+        }
+
+        /** Returns a visitor that passes each key and each pause to a counter first. */
+        default KeyVisitor counting(Consumer<byte[]> counter) {
+            KeyVisitor counted = this;
+            return new KeyVisitor() {
+                @Override
+                public boolean visit(byte[] key, Supplier<KeyType> type) {
+                    counter.accept(key);
+                    return counted.visit(key, type);
+                }
+
+                @Override
+                public boolean pause(byte[] key) {
+                    counter.accept(key);
+                    return counted.pause(key);
+                }
+            };
+        }
     }
 
     /** Returns the type of a key, or null if it does not exist. */

@@ -36,6 +36,7 @@ final class RemoteCursor implements StoredCursor {
     private int itemsMax = FIRST_ITEMS;
     private Iterator<Item> page = Collections.emptyIterator();
     private @Nullable Item current;
+    private boolean pauses;
 
     /**
      * @param pieces in ascending order
@@ -54,6 +55,17 @@ final class RemoteCursor implements StoredCursor {
     }
 
     @Override
+    public StoredCursor pausing() {
+        pauses = true;
+        return this;
+    }
+
+    @Override
+    public boolean isPause() {
+        return stored().isPause();
+    }
+
+    @Override
     public boolean next() {
         while (!hasBuffered()) {
             Piece piece = unread.getFirst();
@@ -66,7 +78,9 @@ final class RemoteCursor implements StoredCursor {
                 unread.addFirst(new Piece(piece.shard(), rest));
                 itemsMax = grown(itemsMax);
             }
-            page = read.items().iterator();
+            page = read.items().stream()
+                    .filter(item -> pauses || !item.stored().isPause())
+                    .iterator();
         }
         current = page.hasNext() ? page.next() : null;
         return current != null;

@@ -81,10 +81,7 @@ final class ScriptView implements KeyView, AutoCloseable {
 
     @Override
     public void scanKeys(KeyRange range, KeyVisitor visitor) {
-        view.scanKeys(range, (key, type) -> {
-            worked(1);
-            return visitor.visit(key, type);
-        });
+        view.scanKeys(range, visitor.counting(_ -> worked(1)));
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.varve.replication.group;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Consistency;
+import dev.varve.commands.KeyExpiry;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
@@ -398,9 +399,14 @@ public final class GroupRequests {
         return sequencer.stats();
     }
 
+    /** Returns what deletes the expired keys of this replica. */
+    public KeyExpiry expiry() {
+        return sequencer.expiry();
+    }
+
     /** Fails all waiting writes and reads, and every later one. */
     public void close() {
-        sequencer.expiry().close();
+        expiry().close();
         sequencer.sweeper().close();
         router.close();
         rounds.close();

@@ -29,7 +29,10 @@ final class CountSource implements BodySource {
                 out.put(AnswerWriter.utf8("{\"count\":" + count + "}\n"));
                 return true;
             }
-            count += step == RangeEntries.Step.NOTHING ? 0 : 1;
+            if (step == RangeEntries.Step.PAUSE) {
+                return false;
+            }
+            count += step.isShown() ? 1 : 0;
         }
         return false;
     }

@@ -127,7 +127,7 @@ interface RangeForm {
         @Override
         public boolean end(RangeEntries entries) {
             RangeEntries.Step beyond = entries.stepBeyond();
-            if (beyond == RangeEntries.Step.NOTHING) {
+            if (beyond == RangeEntries.Step.PAUSE) {
                 return false;
             }
             json.end(

@@ -3,6 +3,7 @@ package dev.varve.server.http;
 import dev.varve.service.ReadPool;
 import dev.varve.service.routing.Download;
 import dev.varve.service.routing.RangeEntries;
+import dev.varve.storage.StoredCursor;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -85,10 +86,11 @@ final class RangeSource implements BodySource {
             }
             case COLLECTION, PART, FOLDER -> form.entry(entries, step, out);
             case NOTHING -> idleSteps++;
+            case PAUSE -> idleSteps += StoredCursor.PAUSE_KEYS;
             case END -> {
                 isAtEnd = true;
                 ended = form.end(entries);
-                idleSteps++;
+                idleSteps += ended ? 0 : StoredCursor.PAUSE_KEYS;
             }
         }
     }

@@ -13,6 +13,7 @@ import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoredCursor;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -206,6 +207,14 @@ final class ScanCommands {
                 bytes += memoryOf(key);
             }
             return true;
+        }
+
+        @Override
+        public boolean pause(byte[] key) {
+            last = database.name(key);
+            left -= StoredCursor.PAUSE_KEYS;
+            more = left < 0;
+            return !more;
         }
 
         @Override

@@ -124,7 +124,7 @@ final class KeysRead implements ReadPool.Step {
             reading.terms.requireTime(begin);
             while (open.next()) {
                 byte[] key = open.key();
-                if (!reader.key(key, open::type)) {
+                if (!(open.isPause() ? reader.pause(key) : reader.key(key, open::type))) {
                     return reader.end();
                 }
                 last = key;

@@ -25,6 +25,8 @@ final class ListCursor implements AutoCloseable {
         FOLDER,
         /** The end of a part, after which another part follows. */
         NOTHING,
+        /** A {@linkplain StoredCursor#pausing pause} behind many absent keys. */
+        PAUSE,
         END
     }
 
@@ -66,6 +68,8 @@ final class ListCursor implements AutoCloseable {
         if (!open().next()) {
             close();
             return ++part == parts.size() ? Found.END : Found.NOTHING;
+        } else if (entry().isPause()) {
+            return Found.PAUSE;
         }
         Folders folders = query.folders();
         folder = folders == null ? null : folders.of(entry().key());
@@ -104,7 +108,8 @@ final class ListCursor implements AutoCloseable {
         if (cursor == null) {
             // Values in a folder are never shown, so none is read ahead.
             boolean readAhead = query.withValues() && query.folders() == null;
-            cursor = stored.keys(ReadableRanges.intersection(rest, parts.get(part)), query.order(), readAhead);
+            cursor = stored.keys(ReadableRanges.intersection(rest, parts.get(part)), query.order(), readAhead)
+                    .pausing();
         }
         return cursor;
     }

@@ -209,9 +209,9 @@ final class LockedKeys implements StoredKeys {
     }
 
     private boolean scanSnapshot(KeyRange range, ReadCosts costs, KeyVisitor visitor) {
-        try (StoredCursor cursor = snapshots.keys(range, Order.ASCENDING, false)) {
+        try (StoredCursor cursor = snapshots.keys(range, Order.ASCENDING, false).pausing()) {
             while (StoredRows.next(cursor, costs)) {
-                if (!visitor.visit(cursor.key(), () -> Head.typeAt(cursor))) {
+                if (!StoredRows.show(cursor, visitor)) {
                     return false;
                 }
             }
@@ -225,7 +225,7 @@ final class LockedKeys implements StoredKeys {
         }
         NavigableMap<byte[], @Nullable Stored> locked = shownIn(range);
         byte[] next = locked.isEmpty() ? null : locked.firstKey();
-        try (StoredCursor cursor = leaders.scan(range, reserve)) {
+        try (StoredCursor cursor = leaders.scan(range, reserve).pausing()) {
             while (true) {
                 byte[] key = StoredRows.next(cursor, costs) ? cursor.key() : null;
                 while (next != null && (key == null || Arrays.compareUnsigned(next, key) <= 0)) {
@@ -236,7 +236,7 @@ final class LockedKeys implements StoredKeys {
                 }
                 if (key == null) {
                     return true;
-                } else if (!locked.containsKey(key) && !visitor.visit(key, () -> Head.typeAt(cursor))) {
+                } else if (!locked.containsKey(key) && !StoredRows.show(cursor, visitor)) {
                     return false;
                 }
             }

@@ -21,6 +21,7 @@ import dev.varve.service.ValueRead;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
+import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import java.util.List;
 import java.util.concurrent.CompletionException;
@@ -45,8 +46,15 @@ public final class RangeEntries implements AutoCloseable {
         FOLDER,
         /** Nothing to show, such as a collection that the query leaves out. */
         NOTHING,
+        /** Nothing to show after much work, since many keys were deleted or have expired. */
+        PAUSE,
         /** The end of the range, or its limit. */
-        END
+        END;
+
+        /** Returns whether the step has reached something to show. */
+        public boolean isShown() {
+            return this != NOTHING && this != PAUSE && this != END;
+        }
     }
 
     private static final List<KeyRange> WHOLE = List.of(KeyRange.prefix(new byte[0]));
@@ -131,7 +139,7 @@ public final class RangeEntries implements AutoCloseable {
                 return Step.PART;
             }
             Step step = left > 0 ? nextKey() : Step.END;
-            left -= step == Step.NOTHING || step == Step.END ? 0 : 1;
+            left -= step.isShown() ? 1 : 0;
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
@@ -148,6 +156,7 @@ public final class RangeEntries implements AutoCloseable {
         return switch (open().next()) {
             case END -> Step.END;
             case NOTHING -> Step.NOTHING;
+            case PAUSE -> Step.PAUSE;
             case FOLDER -> Step.FOLDER;
             case KEY -> {
                 if (open().isString() && !needsParts()) {
@@ -165,13 +174,20 @@ public final class RangeEntries implements AutoCloseable {
 
     /**
      * After the end, moves on to find out whether entries follow beyond the limit. No entry is present afterwards.
+     * Returns {@link Step#PAUSE} if that needs a further call.
      */
     public Step stepBeyond() {
         try {
             if (left > 0) {
                 return Step.END;
             }
-            return query.withValues() && open().longValueAhead() > 0 ? Step.STRING : nextKey();
+            for (int i = 0; i < StoredCursor.PAUSE_KEYS; i++) {
+                Step step = query.withValues() && open().longValueAhead() > 0 ? Step.STRING : nextKey();
+                if (step != Step.NOTHING) {
+                    return step;
+                }
+            }
+            return Step.PAUSE;
         } catch (RuntimeException e) {
             throw ServiceException.ofRead(e);
         }

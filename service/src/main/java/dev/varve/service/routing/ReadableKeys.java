@@ -27,20 +27,24 @@ final class ReadableKeys implements AutoCloseable {
         this.cursors = cursors;
     }
 
-    /** Moves to the next key; returns false if there is none. */
+    /** Moves to the next key or pause; returns false if there is none. */
     boolean next() {
         while (cursor == null || !cursor.next()) {
             close();
             if (!ranges.hasNext()) {
                 return false;
             }
-            cursor = cursors.apply(ranges.next());
+            cursor = cursors.apply(ranges.next()).pausing();
         }
         return true;
     }
 
     byte[] key() {
         return Objects.requireNonNull(cursor).key();
+    }
+
+    boolean isPause() {
+        return Objects.requireNonNull(cursor).isPause();
     }
 
     KeyType type() {

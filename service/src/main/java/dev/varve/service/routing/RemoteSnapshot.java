@@ -15,6 +15,7 @@ import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -203,7 +204,16 @@ final class RemoteSnapshot implements StoredKeys {
         try (StoredCursor cursor = query.ofRows
                 ? snapshot.rows(Descriptor.start(query.range), requireNonNull(query.range.end()), query.order, false)
                 : snapshot.keys(query.range, query.order, false)) {
+            if (request.level() >= ClusterLevel.VERSION_0_7) {
+                cursor.pausing();
+            }
             while (!more && cursor.next()) {
+                if (cursor.isPause()) {
+                    entries.add(new Entry(cursor.key(), Stored.PAUSE));
+                    bytes += (long) ENTRY_BYTES + entries.getLast().key.length;
+                    more = true;
+                    break;
+                }
                 int length = cursor.valueLength();
                 boolean withValue = cursor.isHead() || length <= query.lengthMax;
                 if (withValue && length > SHORT_BYTES) {
@@ -236,6 +246,7 @@ final class RemoteSnapshot implements StoredKeys {
 
         private int entriesMax = FIRST_ENTRIES;
         private @Nullable Entry current;
+        private boolean pauses;
 
         Cursor(boolean ofRows, KeyRange range, Order order, int lengthMax) {
             this.ofRows = ofRows;
@@ -245,15 +256,27 @@ final class RemoteSnapshot implements StoredKeys {
         }
 
         private @Nullable Entry peek() {
-            KeyRange range = rest;
-            if (ahead.isEmpty() && range != null && !range.isEmpty()) {
+            for (KeyRange range = rest; ahead.isEmpty() && range != null && !range.isEmpty(); range = rest) {
                 Page page = ask(new Query(ofRows, range, order, lengthMax, entriesMax));
-                ahead.addAll(page.entries);
+                page.entries.stream()
+                        .filter(entry -> pauses || !entry.stored.isPause())
+                        .forEach(ahead::add);
                 byte[] last = page.more ? page.entries.getLast().key : null;
                 rest = last == null ? null : order == Order.ASCENDING ? range.after(last) : range.before(last);
                 entriesMax = Math.min(PAGE_BYTES, GROWTH * entriesMax);
             }
             return ahead.peek();
+        }
+
+        @Override
+        public StoredCursor pausing() {
+            pauses = true;
+            return this;
+        }
+
+        @Override
+        public boolean isPause() {
+            return stored().isPause();
         }
 
         @Override

@@ -50,6 +50,11 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
         this.grantedBytes = grantedBytes;
     }
 
+    /** Returns the level of the replica's cluster. */
+    int level() {
+        return replica.level();
+    }
+
     @Override
     public Executor suspend() {
         return step -> {

@@ -11,6 +11,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoredCursor;
 import java.util.List;
 
 /**
@@ -143,8 +144,9 @@ final class ShardedRange {
     private boolean isFull(ShardSnapshots snapshots) {
         long left = query.limit() + 1;
         try (ListCursor cursor = new ListCursor(snapshots, query.keysOnly(), snapshots.ranges())) {
-            for (int step = 0; left > 0 && step < COUNTED_STEPS_MAX; step++) {
+            for (int steps = 0; left > 0 && steps < COUNTED_STEPS_MAX; ) {
                 ListCursor.Found found = cursor.next();
+                steps += found == ListCursor.Found.PAUSE ? StoredCursor.PAUSE_KEYS : 1;
                 if (found == ListCursor.Found.END) {
                     return false;
                 }

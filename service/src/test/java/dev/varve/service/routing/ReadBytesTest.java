@@ -217,8 +217,11 @@ class ReadBytesTest {
         Object replica = Proxy.newProxyInstance(
                 getClass().getClassLoader(),
                 new Class<?>[] {ShardReplica.class},
-                (_, method, _) ->
-                        method.getName().equals("store") ? served.replica().store() : (Object) 2L);
+                (_, method, _) -> switch (method.getName()) {
+                    case "store" -> served.replica().store();
+                    case "level" -> served.replica().level();
+                    default -> 2L;
+                });
         return new ReplicaRequest(reads, (ShardReplica) replica, Tenant.SYSTEM, 0);
     }
 

@@ -111,6 +111,14 @@ public record IndexEntry(
         return (bits & Frames.INDEXED) != 0;
     }
 
+    /**
+     * True if the key expires at its deadline, so that nobody has to look for its deadline row. Only servers write
+     * heads, and they add that row to each deadline.
+     */
+    public boolean isSureToExpire() {
+        return deadlineMicros != 0 && (isIndexed() || attributes());
+    }
+
     /** The flags in the table, and of the frame except {@link Frames#FIRST}. */
     public int flags() {
         return Frames.withOrigin(Frames.withDeadline(bits, deadlineMicros), origin);

@@ -2,6 +2,7 @@ package dev.varve.storage.versions;
 
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.DeletedStretches;
+import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
@@ -36,6 +37,12 @@ public final class RangeReader implements Closeable {
 
     /** A chunk ends at this size. A value that is longer is not read ahead: it is the first one of its own chunk. */
     public static final int CHUNK_BYTES = 256 << 10;
+
+    /** A chunk that has an entry ends after this many keys that the reader does not show. */
+    public static final int PAUSE_KEYS = 4096;
+
+    /** The entry of a {@linkplain #pausing pause}. It has no value to fetch. */
+    private static final IndexEntry PAUSE = new IndexEntry(EntryKind.TOMBSTONE, 0, 0, 0, 0, new byte[0]);
 
     /** A reader that passes so many deleted rows, or a run of so many keys, in the active memtable asks for a flush. */
     private static final int UNFLUSHED_DELETES_MAX = 4096;
@@ -81,6 +88,13 @@ public final class RangeReader implements Closeable {
     private Consumer<IOException> onFailure = failure -> {};
     private ScanGuard guard = ScanGuard.NONE;
     private int headBytesMax = Integer.MAX_VALUE;
+    private boolean pauses;
+
+    /** The number of keys that the reader has passed without showing them, modulo {@link #PAUSE_KEYS}. */
+    private int hidden;
+
+    /** True if that number has wrapped around in the current chunk. */
+    private boolean isPauseDue;
 
     /** The deletes in the active memtable that count toward {@link #UNFLUSHED_DELETES_MAX}. */
     private int unflushedDeletes;
@@ -138,6 +152,12 @@ public final class RangeReader implements Closeable {
     /** Skips the entries that have expired, before their values are read. Asks only about those with a deadline. */
     public RangeReader skipping(Predicate<RangeItem> hasExpired) {
         expired = hasExpired;
+        return this;
+    }
+
+    /** Returns every {@link #PAUSE_KEYS}th key that it skips, as a tombstone. So each call does bounded work. */
+    public RangeReader pausing() {
+        pauses = true;
         return this;
     }
 
@@ -311,6 +331,7 @@ public final class RangeReader implements Closeable {
         }
         deletedInARow = 0;
         reported = null;
+        isPauseDue = false;
         exhausted = !(ascending ? fillAscending(version, cursor, found) : fillDescending(version, cursor, found));
         cursor.guardedBy(ScanGuard.NONE);
         versions.park(new RangeWalk(this, next, version, cursor, selective));
@@ -472,7 +493,7 @@ public final class RangeReader implements Closeable {
     }
 
     private boolean full(int bytes) {
-        return chunk.size() >= chunkEntries || (bytes >= CHUNK_BYTES && !chunk.isEmpty());
+        return chunk.size() >= chunkEntries || ((bytes >= CHUNK_BYTES || isPauseDue) && !chunk.isEmpty());
     }
 
     /** True if an entry belongs to the next chunk, since its value is not read ahead. */
@@ -494,7 +515,7 @@ public final class RangeReader implements Closeable {
                     unflushed.markSlow();
                 }
             }
-            return 0;
+            return hide(key, length);
         }
         deletedInARow = 0;
         reported = null;
@@ -502,14 +523,26 @@ public final class RangeReader implements Closeable {
             unflushedDeletes = 0;
         }
         if (entry.attributes() && entry.valueLength() > headBytesMax) {
-            return 0;
+            return hide(key, length);
         }
         RangeItem item = new RangeItem(key, length, entry);
         if (entry.deadlineMicros() != 0 && expired.test(item)) {
-            return 0;
+            return hide(key, length);
         }
         chunk.add(item);
         return length + entry.valueLength();
+    }
+
+    /** Counts a key that the reader does not show. Returns 0, like {@link #take} for such a key. */
+    private int hide(byte[] key, int length) {
+        if (++hidden == PAUSE_KEYS) {
+            hidden = 0;
+            isPauseDue = true;
+            if (pauses) {
+                chunk.add(new RangeItem(key, length, PAUSE));
+            }
+        }
+        return 0;
     }
 
     @Override
