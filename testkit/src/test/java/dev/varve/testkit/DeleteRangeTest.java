@@ -9,9 +9,13 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.FileKind;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Removing a range as one change, against removing its keys one by one. */
@@ -157,6 +161,57 @@ class DeleteRangeTest {
                 assertThat(store.get(key(2))).isNull();
                 assertThat(store.get(key(5))).isEqualTo(new byte[] {5});
                 store.compact();
+            }
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void trimmingALogFromItsStartTakesAsFewFlushesAsDisjointRanges() {
+        assertThat(flushesToTrim(true)).isEqualTo(flushesToTrim(false)).isEqualTo(2);
+    }
+
+    private static long flushesToTrim(boolean fromStart) {
+        try (CheckedStore checked = CheckedStore.open(SimulatedEnvironment.create(10), StoreOptions.defaults())) {
+            Store store = checked.store();
+            for (int i = 1; i <= 10_000; i++) {
+                store.put(key(i), new byte[10], Durability.ACCEPTED);
+                KeyRange range = KeyRange.closedOpen(key(fromStart ? 0 : i - 1), key(i));
+                store.write(new WriteBatch().deleteRange(range), Durability.ACCEPTED);
+            }
+            assertThat(CheckedStore.contents(store, Order.ASCENDING)).hasSize(1);
+            store.compact();
+            assertThat(CheckedStore.contents(store, Order.DESCENDING)).hasSize(1);
+            return store.stats().flushes();
+        }
+    }
+
+    @Test
+    void aBatchWhoseRangesFillSeveralMemtablesSurvivesAKillAsAWhole() {
+        SimulatedEnvironment machine = SimulatedEnvironment.create(11);
+        List<SimulatedFileSystem> killed = new CopyOnWriteArrayList<>();
+        try (CheckedStore checked = CheckedStore.open(machine, OPTIONS)) {
+            Store store = checked.store();
+            fill(store, 1_200);
+            store.compact();
+            WriteBatch batch = new WriteBatch();
+            for (int i = 0; i < 1_200; i += 2) {
+                batch.deleteRange(KeyRange.closedOpen(key(i), key(i + 1)));
+            }
+            machine.files().watch(call -> {
+                if (FaultPlan.kinds(Set.of(CallKind.CREATE), FileKind.TABLE.suffix())
+                        .test(call)) {
+                    killed.add(new SimulatedFileSystem(machine.files().disk().copy()));
+                }
+            });
+            store.write(batch, Durability.LEADER);
+            store.compact();
+        }
+        assertThat(killed).hasSizeGreaterThan(5);
+        for (SimulatedFileSystem files : killed) {
+            try (CheckedStore again = CheckedStore.open(machine.with(files), OPTIONS)) {
+                assertThat(CheckedStore.contents(again.store(), Order.ASCENDING).size())
+                        .isIn(600, 1_200);
             }
         }
     }

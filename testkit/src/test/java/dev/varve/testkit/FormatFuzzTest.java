@@ -196,7 +196,9 @@ class FormatFuzzTest {
                 byte[] b = Arrays.copyOf(a, a.length + 1 + random.nextInt(2));
                 ranges = ranges.with(a, b, 1 + random.nextLong(1L << random.nextInt(1, 63)));
             }
-            ByteBuffer sealed = RangeTombstoneBlock.encode(ranges).finish(name.id(), 64);
+            BlockBuilder block = new BlockBuilder();
+            ranges.fragments().forEach(fragment -> RangeTombstoneBlock.add(block, fragment));
+            ByteBuffer sealed = block.finish(name.id(), 64);
             byte[] valid = new byte[sealed.remaining()];
             sealed.get(valid);
             assertThat(ranges(valid, name)).isEqualTo(ranges.toString());

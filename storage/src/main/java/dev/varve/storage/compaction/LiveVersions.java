@@ -1,6 +1,9 @@
 package dev.varve.storage.compaction;
 
+import dev.varve.storage.index.FragmentCursor;
+import dev.varve.storage.index.FragmentSource;
 import dev.varve.storage.index.RangeTombstones;
+import java.io.IOException;
 import java.util.Arrays;
 
 /**
@@ -19,7 +22,8 @@ public final class LiveVersions {
     private final long visible;
     private final long historyFrom;
     private final long[] registered;
-    private final RangeTombstones ranges;
+    private final FragmentSource ranges;
+    private final FragmentCursor cover;
     private final Depths depths;
     private byte[] lastKey = new byte[64];
     private int lastKeyLength;
@@ -56,16 +60,17 @@ public final class LiveVersions {
      * @param ranges the range tombstones of the merged tables
      * @param depths tells where older versions may be that a tombstone must still hide
      */
-    public LiveVersions(long visible, long[] registered, RangeTombstones ranges, Depths depths) {
+    public LiveVersions(long visible, long[] registered, FragmentSource ranges, Depths depths) {
         this(visible, visible, registered, ranges, depths);
     }
 
     /** @param historyFrom a registered revision, not above {@code visible}, from which every revision stays readable */
-    public LiveVersions(long visible, long historyFrom, long[] registered, RangeTombstones ranges, Depths depths) {
+    public LiveVersions(long visible, long historyFrom, long[] registered, FragmentSource ranges, Depths depths) {
         this.visible = visible;
         this.historyFrom = historyFrom;
         this.registered = registered;
         this.ranges = ranges;
+        this.cover = ranges.cursor();
         this.depths = depths;
     }
 
@@ -79,9 +84,9 @@ public final class LiveVersions {
         return historyFrom;
     }
 
-    /** The range tombstones of the merged tables. */
-    RangeTombstones ranges() {
-        return ranges;
+    /** A cursor over the range tombstones of the merged tables, which follows the entries. */
+    FragmentCursor cover() {
+        return cover;
     }
 
     private void remember(byte[] key, int keyLength) {
@@ -93,7 +98,7 @@ public final class LiveVersions {
     }
 
     /** True if the entry must be kept. */
-    public boolean keep(byte[] key, int keyLength, long revision, boolean tombstone) {
+    public boolean keep(byte[] key, int keyLength, long revision, boolean tombstone) throws IOException {
         if (first || !Arrays.equals(lastKey, 0, lastKeyLength, key, 0, keyLength)) {
             first = false;
             remember(key, keyLength);
@@ -105,7 +110,7 @@ public final class LiveVersions {
         boolean needed = revision > historyFrom;
         old = revision <= visible;
         while (next >= 0 && revision <= registered[next]) {
-            boolean seen = ranges.isEmpty() || ranges.covering(key, keyLength, registered[next]) <= revision;
+            boolean seen = cover.covering(key, keyLength, registered[next]) <= revision;
             needed |= seen;
             old &= !seen || next < registered.length - 1;
             next--;
@@ -120,7 +125,7 @@ public final class LiveVersions {
     }
 
     /** The range tombstones that must be kept. */
-    public RangeTombstones rangeTombstones() {
+    public FragmentSource rangeTombstones() {
         return rangeTombstones(ranges);
     }
 
@@ -128,7 +133,7 @@ public final class LiveVersions {
      * The range tombstones among {@code some} that must be kept, for a merge that does not write all of its sources'
      * range tombstones.
      */
-    public RangeTombstones rangeTombstones(RangeTombstones some) {
+    public FragmentSource rangeTombstones(FragmentSource some) {
         return some.select(this::needed);
     }
 

@@ -1,7 +1,7 @@
 package dev.varve.storage.compaction;
 
+import dev.varve.storage.index.FragmentSource;
 import dev.varve.storage.index.IndexCursor;
-import dev.varve.storage.index.RangeTombstones;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param ranges the range tombstones to write
  * @param tableBytes size at which a new table starts, at the next key
  * @param victims ids of the segments whose values are moved
- * @param cancelled checked at each entry
+ * @param cancelled checked at each entry and range tombstone
  * @param removed replaces runs of tombstones by range tombstones; null to keep all tombstones
  */
 public record MergeRequest(
@@ -28,7 +28,7 @@ public record MergeRequest(
         byte @Nullable [] start,
         byte @Nullable [] end,
         LiveVersions live,
-        RangeTombstones ranges,
+        FragmentSource ranges,
         long tableBytes,
         Set<Long> victims,
         BooleanSupplier cancelled,
@@ -42,7 +42,7 @@ public record MergeRequest(
             byte @Nullable [] start,
             byte @Nullable [] end,
             LiveVersions live,
-            RangeTombstones ranges,
+            FragmentSource ranges,
             long tableBytes,
             Set<Long> victims,
             BooleanSupplier cancelled) {

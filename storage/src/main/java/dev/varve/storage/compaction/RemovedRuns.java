@@ -1,5 +1,6 @@
 package dev.varve.storage.compaction;
 
+import dev.varve.storage.index.FragmentCursor;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.KeyStretch;
@@ -57,7 +58,7 @@ public final class RemovedRuns {
     /** Below a later range tombstone the tombstones stay, since a reader may still register an earlier revision. */
     private final long historyFrom;
 
-    private final RangeTombstones ranges;
+    private final FragmentCursor ranges;
     private final Elsewhere.@Nullable Opener opener;
     private final List<RangeTombstones.Fragment> found = new ArrayList<>();
 
@@ -116,7 +117,7 @@ public final class RemovedRuns {
         this.revision = revision;
         this.before = before;
         this.historyFrom = live.historyFrom();
-        this.ranges = live.ranges();
+        this.ranges = live.cover();
         this.opener = opener;
     }
 
@@ -302,7 +303,7 @@ public final class RemovedRuns {
     public static final class Elsewhere {
 
         private final IndexCursor entries;
-        private final RangeTombstones ranges;
+        private final FragmentCursor ranges;
         private boolean there;
 
         /** The last key that has been checked, {@link #decidedLength} bytes. */
@@ -321,7 +322,7 @@ public final class RemovedRuns {
          * @param entries all of their entries, newer versions of a key first
          * @param ranges range tombstones of these tables and of the merged ones
          */
-        public Elsewhere(IndexCursor entries, RangeTombstones ranges) {
+        public Elsewhere(IndexCursor entries, FragmentCursor ranges) {
             this.entries = entries;
             this.ranges = ranges;
         }

@@ -4,9 +4,11 @@ import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
+import dev.varve.storage.index.FragmentCursor;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
-import dev.varve.storage.index.RangeTombstones;
+import dev.varve.storage.index.RangeTombstoneBlock;
+import dev.varve.storage.index.RangeTombstones.Fragment;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableWriter;
 import dev.varve.storage.io.FileDeleter;
@@ -130,9 +132,7 @@ public final class TableMerger {
 
     /** Passes the current entry on if it stays. Returns false if it is after the end of the merge. */
     private static boolean copy(MergeRequest merge, Output output) throws IOException {
-        if (merge.cancelled().getAsBoolean()) {
-            throw new InterruptedIOException("the store is being closed");
-        }
+        requireGoingOn(merge);
         IndexCursor source = merge.source();
         byte[] key = source.keyBytes();
         int length = source.keyLength();
@@ -150,6 +150,12 @@ public final class TableMerger {
             output.add(key, length, entry, merge.live().isOld());
         }
         return true;
+    }
+
+    private static void requireGoingOn(MergeRequest merge) throws InterruptedIOException {
+        if (merge.cancelled().getAsBoolean()) {
+            throw new InterruptedIOException("the store is being closed");
+        }
     }
 
     /** Deletes the files of a merge that the manifest does not list. */
@@ -201,64 +207,93 @@ public final class TableMerger {
         }
     }
 
-    /** The tables that are written one after another. A new one starts when the current one is full. */
+    /**
+     * The tables that are written one after another. A new one starts when the current one is full of entries and range
+     * tombstones. A table gets its range tombstones last, so a second cursor measures them beside the entries.
+     */
     private final class Sequence implements ValueMover.Target {
 
+        private final MergeRequest merge;
         private final Codec codec;
-        private final long tableBytes;
-        private final RangeTombstones ranges;
-        private final @Nullable RemovedRuns removed;
+        private final FragmentCursor ranges;
+        private final FragmentCursor measured;
         private final List<TableInfo> written = new ArrayList<>();
         private @Nullable Table output;
 
-        /** The first key that the current table may have; null for the first table. */
-        private byte @Nullable [] begin;
+        /** The first key that the current table may have. */
+        private byte[] begin = new byte[0];
 
-        Sequence(MergeRequest merge) {
+        /** The first fragment that ends after the last entry; null if there is none, or if the size has no limit. */
+        private @Nullable Fragment coming;
+
+        /** The size of the earlier fragments of the current table. */
+        private long rangeBytes;
+
+        Sequence(MergeRequest merge) throws IOException {
+            this.merge = merge;
             this.codec = merge.level() == 0 ? Codec.LZ4 : TableMerger.this.codec;
-            this.tableBytes = merge.tableBytes();
-            this.ranges = merge.ranges();
-            this.removed = merge.removed();
+            this.ranges = merge.ranges().cursor();
+            this.measured = merge.ranges().cursor();
+            this.coming = merge.tableBytes() == Long.MAX_VALUE ? null : measured.first(begin, null);
         }
 
         @Override
         public void add(byte[] key, int keyLength, IndexEntry entry) throws IOException {
+            Fragment next;
+            while ((next = coming) != null
+                    && Arrays.compareUnsigned(next.end(), 0, next.end().length, key, 0, keyLength) <= 0) {
+                pass(next);
+            }
             Table current = output;
-            if (current != null
-                    && current.writer.sizeBytes() >= tableBytes
-                    && !current.writer.endsWith(key, keyLength)) {
-                byte[] end = current.writer.behindLast();
-                finish(ranges().within(begin, end));
-                begin = end;
-                current = null;
+            if (current != null && isFull() && !current.writer.endsWith(key, keyLength)) {
+                finish(current.writer.behindLast());
             }
-            if (current == null) {
-                current = new Table(codec);
-                output = current;
-            }
-            current.writer.add(key, keyLength, entry);
+            output().writer.add(key, keyLength, entry);
         }
 
-        /** The range tombstones, complete at least up to the last entry. */
-        private RangeTombstones ranges() {
-            return removed == null ? ranges : RangeTombstones.union(List.of(ranges, removed.rangeTombstones()));
+        /** Measures a fragment that ends before the next entry. The table ends with it if it is full then. */
+        private void pass(Fragment fragment) throws IOException {
+            requireGoingOn(merge);
+            rangeBytes += RangeTombstoneBlock.bytesFor(fragment);
+            coming = measured.first(fragment.end(), null);
+            if (isFull()) {
+                finish(fragment.end());
+            }
         }
 
-        /** Finishes the last table, which gets the remaining range tombstones. */
-        void finishLast() throws IOException {
-            RangeTombstones rest = ranges().within(begin, null);
-            if (output == null && !rest.isEmpty()) {
+        private boolean isFull() {
+            return rangeBytes + (output == null ? 0 : output.writer.sizeBytes()) >= merge.tableBytes();
+        }
+
+        private Table output() throws IOException {
+            if (output == null) {
                 output = new Table(codec);
             }
-            finish(rest);
+            return output;
         }
 
-        private void finish(RangeTombstones own) throws IOException {
-            Table last = output;
-            output = null;
-            if (last != null) {
-                written.add(last.finish(own));
+        /** Finishes the last tables, which get the remaining range tombstones. */
+        void finishLast() throws IOException {
+            while (coming != null) {
+                pass(coming);
             }
+            finish(null);
+        }
+
+        /** Finishes the current table before a key, unless it would be empty. */
+        private void finish(byte @Nullable [] end) throws IOException {
+            RemovedRuns removed = merge.removed(); // Its range tombstones are complete up to the last received entry.
+            FragmentCursor all = removed == null
+                    ? ranges
+                    : FragmentCursor.union(
+                            List.of(ranges, removed.rangeTombstones().cursor()));
+            if (output != null || all.first(begin, end) != null) {
+                Table last = output();
+                output = null;
+                written.add(last.finish(all, begin, end));
+            }
+            begin = end == null ? begin : end;
+            rangeBytes = 0;
         }
 
         void abandon() {
@@ -286,9 +321,9 @@ public final class TableMerger {
             }
         }
 
-        TableInfo finish(RangeTombstones ranges) throws IOException {
+        TableInfo finish(FragmentCursor ranges, byte[] start, byte @Nullable [] end) throws IOException {
             try (file) {
-                return writer.finish(ranges);
+                return writer.finish(ranges, start, end);
             } catch (IOException | RuntimeException | Error e) {
                 delete(id);
                 throw e;

@@ -272,11 +272,11 @@ final class VisibleState implements Closeable {
         if (entry == null || ranges.isEmpty() || entry.isCold()) {
             return entry;
         }
-        long tombstone = ranges.covering(indexKey, maxRevision, resident);
+        long tombstone = ranges.hiding(indexKey, entry.revision(), maxRevision, resident);
         if (tombstone == RangeCover.COLD) {
             return IndexEntry.COLD;
         }
-        return tombstone > entry.revision() ? null : entry;
+        return tombstone > 0 ? null : entry;
     }
 
     private static @Nullable IndexEntry newest(

@@ -107,7 +107,7 @@ public final class CheckpointRows {
         BlockCache cache = new BlockCache(CACHE_BYTES, Long.MAX_VALUE);
         try (TableReader table = TableReader.ofCopy(
                 files, scratch, checkpoint.storeId(), info, id -> numbers.getOrDefault(id, segments.size()), cache)) {
-            ranges = ranges.with(table.rangeTombstones().within(from, to));
+            ranges = ranges.with(RangeTombstones.copyOf(table.rangeTombstones(), from, to));
             IndexCursor cursor = table.cursor();
             for (boolean found = cursor.seek(from); found; found = cursor.next()) {
                 byte[] key = Arrays.copyOf(cursor.keyBytes(), cursor.keyLength());

@@ -3,6 +3,7 @@ package dev.varve.storage.format;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.zip.CRC32C;
 
 /**
  * Builds a block of a table: sorted keys, each with a payload of bytes.
@@ -30,9 +31,11 @@ public final class BlockBuilder {
     /** Size of the trailer that follows a block on disk. */
     public static final int TRAILER_BYTES = 5;
 
+    /** The usual number of entries from one restart to the next. */
+    public static final int RESTART_INTERVAL = 16;
+
     private static final byte NO_CODEC = 0;
     private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
-    private static final int RESTART_INTERVAL = 16;
 
     /** Two bytes for each of three lengths below 16 KiB, and a restart. */
     private static final int MAX_ENTRY_OVERHEAD = 3 * 2 + 4;
@@ -45,6 +48,11 @@ public final class BlockBuilder {
     private int entries;
     private byte[] lastKey = new byte[64];
     private int lastKeyLength;
+
+    /** The number and the checksum of the block's bytes that have been {@linkplain #drain drained}. */
+    private int drainedBytes;
+
+    private final CRC32C drainedChecksum = new CRC32C();
 
     /** Builds blocks of few entries, or blocks that are iterated rather than searched: a restart every 16 entries. */
     public BlockBuilder() {
@@ -63,7 +71,7 @@ public final class BlockBuilder {
             if (restartCount == restarts.length) {
                 restarts = Arrays.copyOf(restarts, 2 * restartCount);
             }
-            restarts[restartCount++] = bytes.position();
+            restarts[restartCount++] = drainedBytes + bytes.position();
         } else {
             int mismatch = Arrays.mismatch(lastKey, 0, lastKeyLength, key, 0, keyLength);
             shared = mismatch < 0 ? keyLength : mismatch;
@@ -92,7 +100,26 @@ public final class BlockBuilder {
 
     /** Size of the block if it were finished now, without the trailer. */
     public int sizeBytes() {
-        return bytes.position() + 4 * restartCount + 4;
+        return drainedBytes + bytes.position() + 4 * restartCount + 4;
+    }
+
+    /** Size of the entries that {@link #drain} would return. */
+    public int bufferedBytes() {
+        return bytes.position();
+    }
+
+    /**
+     * Returns the buffered entries, so that a large block can be written in pieces. {@link #finish} returns the last
+     * piece. Such a block cannot be compressed.
+     *
+     * @return valid until the next call of {@link #add} or {@link #finish}
+     */
+    public ByteBuffer drain() {
+        ByteBuffer piece = ByteBuffer.wrap(bytes.array(), 0, bytes.position());
+        drainedChecksum.update(bytes.array(), 0, bytes.position());
+        drainedBytes = Math.addExact(drainedBytes, bytes.position());
+        bytes.clear();
+        return piece;
     }
 
     /** True if the block stays within {@code most} bytes with one more entry. Always true for the first entry. */
@@ -123,7 +150,9 @@ public final class BlockBuilder {
             bytes.putInt(restarts[i]);
         }
         bytes.putInt(restartCount);
-        ByteBuffer finished = seal(bytes, fileId, offset);
+        ByteBuffer finished = seal(bytes, NO_CODEC, drainedChecksum, fileId, offset);
+        drainedChecksum.reset();
+        drainedBytes = 0;
         bytes = ByteBuffer.wrap(bytes.array()).order(ByteOrder.LITTLE_ENDIAN);
         restartCount = 0;
         entries = 0;
@@ -143,17 +172,24 @@ public final class BlockBuilder {
                 finished.array(), finished.arrayOffset(), length, compressed.array(), compressed.arrayOffset());
         return stored == 0
                 ? finished
-                : seal(compressed.clear().position(stored).putInt(length), codec.number(), fileId, offset);
+                : seal(
+                        compressed.clear().position(stored).putInt(length),
+                        codec.number(),
+                        new CRC32C(),
+                        fileId,
+                        offset);
     }
 
     /** Adds the trailer of a block at the buffer's position and flips it. */
     public static ByteBuffer seal(ByteBuffer block, long fileId, long offset) {
-        return seal(block, NO_CODEC, fileId, offset);
+        return seal(block, NO_CODEC, new CRC32C(), fileId, offset);
     }
 
-    private static ByteBuffer seal(ByteBuffer block, byte codec, long fileId, long offset) {
+    /** @param checksum has the earlier pieces of the block */
+    private static ByteBuffer seal(ByteBuffer block, byte codec, CRC32C checksum, long fileId, long offset) {
         block.put(codec);
-        block.putInt(Checksum.of(block, 0, block.position()) ^ Checksum.salt(fileId, offset));
+        checksum.update(block.duplicate().flip());
+        block.putInt((int) checksum.getValue() ^ Checksum.salt(fileId, offset));
         return block.flip();
     }
 

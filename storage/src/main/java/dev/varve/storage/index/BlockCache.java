@@ -124,6 +124,7 @@ public final class BlockCache {
     private volatile byte[] counts;
 
     private final ObjectPool<BlockAccess> access = new ObjectPool<>(() -> new BlockAccess(this));
+    private final ObjectPool<PagedCursor> pagedCursors = new ObjectPool<>(() -> new PagedCursor(this));
     private final FilterMemory filters;
     private final AtomicLong files = new AtomicLong();
     private final LongAdder hits = new LongAdder();
@@ -319,6 +320,16 @@ public final class BlockCache {
     /** Reusable objects for lookups. */
     ObjectPool<BlockAccess> access() {
         return access;
+    }
+
+    /** Lends a cursor that reads through this cache, until {@link #giveBack}. */
+    PagedCursor takePagedCursor() {
+        return pagedCursors.take();
+    }
+
+    void giveBack(PagedCursor cursor) {
+        cursor.close();
+        pagedCursors.giveBack(cursor);
     }
 
     private static long hash(long file, long offset) {

@@ -26,7 +26,7 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
         implements Closeable {
 
     /** Reading, verifying and decompressing this many bytes of a block is one step of a {@link ScanGuard}. */
-    private static final int LOADED_BYTES_A_STEP = 256;
+    static final int LOADED_BYTES_A_STEP = 256;
 
     /** Like {@link StoreFile#read}, but reports a read error as damage. */
     int read(ByteBuffer target, long offset) throws IOException {
@@ -63,9 +63,14 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
             return null;
         }
         ByteBuffer block = BlockBuilder.open(target.flip(), name, offset, spare);
-        share.loaded(length, block.remaining());
-        cache.add(number, offset, block);
+        keep(offset, length, block);
         return block;
+    }
+
+    /** Caches verified bytes, which take {@code storedLength} bytes in the file. */
+    void keep(long offset, int storedLength, ByteBuffer block) {
+        share.loaded(storedLength, block.remaining());
+        cache.add(number, offset, block);
     }
 
     /** A copy of a block from the cache or the file; in {@code target} if that is large enough. */

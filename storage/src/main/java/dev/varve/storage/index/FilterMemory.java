@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * reads for the keys in its range, but a deep level needs many times the memory [1]. Without this rule the deepest
  * tables would keep the memory, since they live longest. A table that has lost its filter does not read it again.
  *
+ * <p>The checksums of each {@link PagedBlock} count too. They are never dropped, so later filters get less.
+ *
  * <p>[1] Dayan, Athanassoulis, Idreos, "Monkey: optimal navigable key-value store", 2017.
  *
  * <p>Thread-safe. Lookups take no lock.
@@ -65,7 +67,26 @@ final class FilterMemory {
         /** The reserved memory. Guarded by the enclosing object. */
         private long bytes;
 
+        /** The memory that is charged until the table is closed. Guarded by the enclosing object. */
+        private long chargedBytes;
+
         private Slot() {}
+
+        /** Counts memory that the table needs until {@link #close}, even if there is no room. */
+        void charge(long moreBytes) {
+            synchronized (FilterMemory.this) {
+                freeBytes -= moreBytes;
+                chargedBytes += moreBytes;
+            }
+        }
+
+        /** Frees all memory of the table. */
+        void close() {
+            synchronized (FilterMemory.this) {
+                release();
+                charge(-chargedBytes);
+            }
+        }
 
         void setLevel(int level) {
             this.level = level;

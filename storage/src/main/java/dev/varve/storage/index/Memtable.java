@@ -50,18 +50,13 @@ public final class Memtable {
     /** A node whose address is so much lower is probably still in the processor's cache. */
     private static final int RECENT_ADDRESSES = 1 << 15;
 
-    /** A memtable with so many range tombstones takes no more, since each addition copies all of them. */
-    private static final int MAX_RANGE_TOMBSTONES = 8192;
-
-    /** The keys of range tombstones may take the memtable's size divided by this. */
-    private static final int RANGE_TOMBSTONES_DIVISOR = 4;
-
     private final MemorySegment memory;
     private final Nodes nodes;
     private final KeyDigests digests;
     private final SkipList list;
     private final DeletedStretches deletedStretches;
     private final MemtableDeadlines deadlines;
+    private final MemtableRanges ranges;
 
     /** The filter is in the upper half of a bucket, and the node in the lower one. */
     private final long[] buckets;
@@ -91,8 +86,6 @@ public final class Memtable {
     /** True if the last batch was linked at its end. Readers then need no other nodes. */
     private volatile boolean ordered;
 
-    private volatile RangeTombstones rangeTombstones = RangeTombstones.NONE;
-    private long rangeKeyBytes;
     private volatile boolean slow;
 
     /** The newest revision of an entry. For the thread that adds. */
@@ -119,6 +112,7 @@ public final class Memtable {
         this.list = new SkipList(nodes, digests);
         this.deletedStretches = new DeletedStretches(this, nodes);
         this.deadlines = new MemtableDeadlines(this, nodes);
+        this.ranges = new MemtableRanges(this, nodes, memory.byteSize());
         this.buckets = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / BUCKET_BYTES))];
     }
 
@@ -240,31 +234,29 @@ public final class Memtable {
     }
 
     /**
-     * Adds range tombstones.
+     * Adds the range tombstones of a write, as far as there is room. An empty memtable takes at least one. No entry may
+     * have a higher revision.
      *
-     * @return false if there is no room for them; then nothing was changed
+     * @return those that did not fit
      */
-    public boolean addRangeTombstones(RangeTombstones added) {
-        RangeTombstones before = rangeTombstones;
-        long bytes = rangeKeyBytes;
-        for (RangeTombstones.Fragment fragment : added.fragments()) {
-            bytes += fragment.start().length + fragment.end().length;
-        }
-        if (!before.isEmpty()
-                && (bytes > memory.byteSize() / RANGE_TOMBSTONES_DIVISOR || before.count() >= MAX_RANGE_TOMBSTONES)) {
-            return false;
-        }
-        for (RangeTombstones.Fragment fragment : added.fragments()) {
+    public RangeTombstones addRangeTombstones(RangeTombstones write) {
+        for (RangeTombstones.Fragment fragment : write.fragments()) {
             otherRevision = Math.max(otherRevision, fragment.revisions()[0]);
         }
-        rangeTombstones = before.with(added);
-        rangeKeyBytes = bytes;
-        return true;
+        return ranges.add(write);
     }
 
-    /** The range tombstones, including those of writes that are not yet visible. */
+    /**
+     * The range tombstones, including those of writes that are not yet visible. Parts that hide nothing may be left
+     * out.
+     */
     public RangeTombstones rangeTombstones() {
-        return rangeTombstones;
+        return ranges.all();
+    }
+
+    /** Other views of the range tombstones. */
+    public MemtableRanges ranges() {
+        return ranges;
     }
 
     // ---- Reading ----

@@ -1,5 +1,6 @@
 package dev.varve.storage.index;
 
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -15,9 +16,10 @@ import org.jspecify.annotations.Nullable;
  * of a key. A tombstone hides an entry if its revision is higher than the entry's. So within one write, range deletes
  * take effect before puts and deletes.
  *
- * <p>Bounds are index keys. Immutable; adding makes a copy.
+ * <p>Bounds are index keys. The set lies in the heap; {@link TableRanges} reads those of a table. Immutable;
+ * adding makes a copy.
  */
-public final class RangeTombstones {
+public final class RangeTombstones implements FragmentSource {
 
     /** The empty set. */
     public static final RangeTombstones NONE = new RangeTombstones(new Fragment[0], 0);
@@ -32,7 +34,32 @@ public final class RangeTombstones {
      * @param end end of the range, exclusive
      * @param revisions revisions of the writes that deleted the range, descending; at least one
      */
-    public record Fragment(byte[] start, byte[] end, long[] revisions) {}
+    public record Fragment(byte[] start, byte[] end, long[] revisions) {
+
+        /** The newest revision up to {@code maxRevision}; 0 if there is none. */
+        long newest(long maxRevision) {
+            for (long revision : revisions) {
+                if (revision <= maxRevision) {
+                    return revision;
+                }
+            }
+            return 0;
+        }
+
+        /** This fragment without its part before a key, which must be below its end. */
+        Fragment from(byte[] key) {
+            return Arrays.compareUnsigned(start, key) >= 0 ? this : new Fragment(key, end, revisions);
+        }
+
+        /** The first fragment of the union of two. */
+        static Fragment firstOf(Fragment a, Fragment b) {
+            int order = Arrays.compareUnsigned(a.start, b.start);
+            if (order == 0) {
+                return new Fragment(a.start, earlier(a.end, b.end), merged(a.revisions, b.revisions));
+            }
+            return order < 0 ? new Fragment(a.start, earlier(a.end, b.start), a.revisions) : firstOf(b, a);
+        }
+    }
 
     private RangeTombstones(Fragment[] fragments, int count) {
         this.fragments = fragments;
@@ -131,6 +158,15 @@ public final class RangeTombstones {
 
     /** A copy of this set with the tombstones of another one. Fragments that meet none of these are only copied. */
     public RangeTombstones with(RangeTombstones other) {
+        return with(other, Integer.MAX_VALUE);
+    }
+
+    /** Like {@link #with(RangeTombstones)}, but keeps only the newest tombstone where the sets overlap. */
+    RangeTombstones withNewest(RangeTombstones other) {
+        return with(other, 1);
+    }
+
+    private RangeTombstones with(RangeTombstones other, int revisionsMax) {
         Fragment[] added = other.fragments;
         List<Splice> splices = new ArrayList<>(added.length);
         int length = fragments.length;
@@ -147,8 +183,8 @@ public final class RangeTombstones {
             } while (next < added.length
                     && to > from
                     && Arrays.compareUnsigned(added[next].start, fragments[to - 1].end) < 0);
-            RangeTombstones middle =
-                    union(Arrays.copyOfRange(fragments, from, to), Arrays.copyOfRange(added, first, next));
+            RangeTombstones middle = union(
+                    Arrays.copyOfRange(fragments, from, to), Arrays.copyOfRange(added, first, next), revisionsMax);
             splices.add(new Splice(from, to, middle.fragments));
             length += middle.fragments.length - (to - from);
             total += middle.count - count(fragments, from, to);
@@ -171,43 +207,21 @@ public final class RangeTombstones {
         return all;
     }
 
-    /** The union of several sets. */
-    public static RangeTombstones union(List<RangeTombstones> sets) {
-        return switch (sets.size()) {
-            case 0 -> NONE;
-            case 1 -> sets.getFirst();
-            default -> {
-                int middle = sets.size() / 2;
-                RangeTombstones left = union(sets.subList(0, middle));
-                RangeTombstones right = union(sets.subList(middle, sets.size()));
-                yield union(left.fragments, right.fragments);
-            }
-        };
-    }
-
-    private static RangeTombstones union(Fragment[] left, Fragment[] right) {
+    private static RangeTombstones union(Fragment[] left, Fragment[] right, int revisionsMax) {
         Gathering all = new Gathering(left.length + right.length);
         byte[] at = new byte[0]; // All keys below this one are done.
         int i = 0;
         int j = 0;
         while (i < left.length && j < right.length) {
-            Fragment a = left[i];
-            Fragment b = right[j];
-            byte[] aStart = later(a.start, at);
-            byte[] bStart = later(b.start, at);
-            int order = Arrays.compareUnsigned(aStart, bStart);
-            if (order < 0) {
-                at = earlier(a.end, bStart);
-                all.add(aStart, at, a.revisions);
-            } else if (order > 0) {
-                at = earlier(b.end, aStart);
-                all.add(bStart, at, b.revisions);
-            } else {
-                at = earlier(a.end, b.end);
-                all.add(aStart, at, merged(a.revisions, b.revisions));
-            }
-            i += Arrays.compareUnsigned(a.end, at) <= 0 ? 1 : 0;
-            j += Arrays.compareUnsigned(b.end, at) <= 0 ? 1 : 0;
+            Fragment first = Fragment.firstOf(left[i].from(at), right[j].from(at));
+            long[] revisions = first.revisions;
+            all.add(
+                    first.start,
+                    first.end,
+                    revisions.length > revisionsMax ? Arrays.copyOf(revisions, revisionsMax) : revisions);
+            at = first.end;
+            i += Arrays.compareUnsigned(left[i].end, at) <= 0 ? 1 : 0;
+            j += Arrays.compareUnsigned(right[j].end, at) <= 0 ? 1 : 0;
         }
         for (; i < left.length; i++) {
             all.add(later(left[i].start, at), left[i].end, left[i].revisions);
@@ -218,11 +232,11 @@ public final class RangeTombstones {
         return all.finish();
     }
 
-    private static byte[] later(byte[] a, byte[] b) {
+    static byte[] later(byte[] a, byte[] b) {
         return Arrays.compareUnsigned(a, b) >= 0 ? a : b;
     }
 
-    private static byte[] earlier(byte[] a, byte[] b) {
+    static byte[] earlier(byte[] a, byte[] b) {
         return Arrays.compareUnsigned(a, b) <= 0 ? a : b;
     }
 
@@ -241,46 +255,38 @@ public final class RangeTombstones {
     }
 
     /**
-     * The part of this set that lies in a range.
+     * Reads the range tombstones of a range into the heap.
      *
      * @param start first index key, or null for no bound
      * @param end end of the range, exclusive, or null for no bound
      */
-    public RangeTombstones within(byte @Nullable [] start, byte @Nullable [] end) {
-        if (start != null && end != null && Arrays.compareUnsigned(start, end) >= 0) {
-            return NONE;
+    public static RangeTombstones copyOf(FragmentSource source, byte @Nullable [] start, byte @Nullable [] end)
+            throws IOException {
+        FragmentCursor cursor = source.cursor();
+        List<Fragment> part = new ArrayList<>();
+        Fragment each = cursor.first(start == null ? new byte[0] : start, end);
+        for (; each != null; each = cursor.first(each.end, end)) {
+            part.add(each);
         }
-        Gathering part = new Gathering(0);
-        for (int i = start == null ? 0 : firstEndingBehind(start); i < fragments.length; i++) {
-            Fragment fragment = fragments[i];
-            if (end != null && Arrays.compareUnsigned(fragment.start, end) >= 0) {
-                break;
-            }
-            part.add(
-                    start == null ? fragment.start : later(fragment.start, start),
-                    end == null ? fragment.end : earlier(fragment.end, end),
-                    fragment.revisions);
-        }
-        return part.finish();
+        return of(part);
     }
 
-    /** Selects the revisions of a fragment that stay. */
-    @FunctionalInterface
-    public interface Selection {
-        /** Some of the fragment's revisions, in their order; none to drop the fragment. */
-        long[] of(Fragment fragment);
+    @Override
+    public FragmentCursor cursor() {
+        return new FragmentCursor() {
+            @Override
+            @Nullable
+            Fragment find(byte[] key) {
+                return RangeTombstones.this.from(key);
+            }
+        };
     }
 
-    /** A copy of this set with the selected revisions only. */
-    public RangeTombstones select(Selection selection) {
-        Gathering selected = new Gathering(fragments.length);
-        for (Fragment fragment : fragments) {
-            long[] revisions = selection.of(fragment);
-            if (revisions.length > 0) {
-                selected.add(fragment.start, fragment.end, revisions);
-            }
-        }
-        return selected.finish();
+    /** The first fragment that ends after a key, or null. */
+    @Nullable
+    Fragment from(byte[] key) {
+        int at = firstEndingBehind(key);
+        return at < fragments.length ? fragments[at] : null;
     }
 
     /** True if the set is empty. */
@@ -311,17 +317,8 @@ public final class RangeTombstones {
         }
         Fragment fragment = fragments[at];
         return Arrays.compareUnsigned(indexKey, 0, length, fragment.end, 0, fragment.end.length) < 0
-                ? newest(fragment, maxRevision)
+                ? fragment.newest(maxRevision)
                 : 0;
-    }
-
-    private static long newest(Fragment fragment, long maxRevision) {
-        for (long revision : fragment.revisions) {
-            if (revision <= maxRevision) {
-                return revision;
-            }
-        }
-        return 0;
     }
 
     /**
@@ -336,7 +333,7 @@ public final class RangeTombstones {
             if (Arrays.compareUnsigned(indexKey, 0, length, fragment.end, 0, fragment.end.length) < 0) {
                 from = fragment.start;
                 to = fragment.end;
-                stretch.cover(newest(fragment, maxRevision));
+                stretch.cover(fragment.newest(maxRevision));
             } else {
                 from = fragment.end;
             }

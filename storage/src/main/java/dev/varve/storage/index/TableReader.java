@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads a sorted table. Nothing is read before the first use. From then on the table's filter (1.25 bytes a key) stays
  * in memory, as long as {@link FilterMemory} has room for it. Without a filter, each lookup of an absent key searches a
- * block. Index and data blocks go through the cache. Thread-safe.
+ * block. Index blocks, data blocks and range tombstones go through the cache. Thread-safe.
  */
 public final class TableReader implements Closeable {
 
@@ -55,12 +55,13 @@ public final class TableReader implements Closeable {
     private final BlockCache cache;
     private final long cacheNumber;
     private final TableDeadlines deadlines;
+    private final TableRanges ranges;
     private final FilterMemory.Slot filter;
     private volatile @Nullable OpenTable loaded;
     private volatile boolean closed;
 
-    /** Read on first use. */
-    private volatile @Nullable RevisionGroups revisionGroups;
+    /** The block of its {@link RevisionGroups}, opened on first use. */
+    private volatile @Nullable PagedBlock revisionGroups;
 
     /** Measured on first use. */
     private volatile @Nullable BlockAverages averages;
@@ -123,6 +124,8 @@ public final class TableReader implements Closeable {
         this.cacheNumber = cache.newFile(store);
         this.filter = cache.filters().newSlot();
         this.deadlines = new TableDeadlines(info.deadlines(), this::load);
+        this.ranges = new TableRanges(
+                info.rangeTombstones(), cache, guard -> load(guard).ranges());
     }
 
     private static int numberIn(SegmentSet segments, long id) {
@@ -217,7 +220,7 @@ public final class TableReader implements Closeable {
         int[] numbers = null;
         BlockHandle revisions = null;
         TableFooter deadlineTree = null;
-        RangeTombstones ranges = RangeTombstones.NONE;
+        PagedBlock rangeBlock = null;
         BlockCursor meta =
                 new BlockCursor(file.read(footer.meta()), name, footer.meta().offset());
         for (boolean found = meta.first(); found; found = meta.next()) {
@@ -231,8 +234,7 @@ public final class TableReader implements Closeable {
             } else if (block.equals(TableFooter.DEADLINES)) {
                 deadlineTree = footer.withTree(meta);
             } else if (block.equals(TableFooter.RANGE_TOMBSTONES)) {
-                BlockHandle handle = handle(meta);
-                ranges = RangeTombstoneBlock.decode(new BlockCursor(file.read(handle), name, handle.offset()));
+                rangeBlock = new PagedBlock(file, handle(meta));
             } else if (!block.isEmpty() && block.charAt(0) == TableFooter.CRITICAL) {
                 throw new UnsupportedVersionException(
                         name + " needs a newer Varve: it has a meta block named " + block);
@@ -241,14 +243,16 @@ public final class TableReader implements Closeable {
         if (filterBlock == null || numbers == null || (deadlineTree == null && deadlines.count() > 0)) {
             throw new CorruptionException(name.toString(), footer.meta().offset(), "a meta block is missing");
         }
-        if (ranges.count() != info.rangeTombstones()) {
+        if ((rangeBlock == null) != (info.rangeTombstones() == 0)) {
             throw new CorruptionException(
                     name.toString(),
                     footer.meta().offset(),
-                    "it has " + ranges.count() + " range tombstones instead of " + info.rangeTombstones());
+                    "it has " + (rangeBlock == null ? "0" : "some") + " range tombstones instead of "
+                            + info.rangeTombstones());
         }
         readFilter(file, filterBlock);
-        return new OpenTable(file, footer, numbers, ranges, revisions, deadlineTree);
+        filter.charge(rangeBlock == null ? 0 : rangeBlock.residentBytes());
+        return new OpenTable(file, footer, numbers, rangeBlock, revisions, deadlineTree);
     }
 
     private void readFilter(BlockFile file, BlockHandle handle) throws IOException {
@@ -442,15 +446,9 @@ public final class TableReader implements Closeable {
         return new TableCursor(table, ScanGuard.NONE);
     }
 
-    /** The range tombstones. Reads nothing if the manifest says that there are none. */
-    public RangeTombstones rangeTombstones() throws IOException {
-        return info.rangeTombstones() == 0 ? RangeTombstones.NONE : load().ranges();
-    }
-
-    /** The range tombstones if they are in memory, otherwise null. */
-    public @Nullable RangeTombstones residentRangeTombstones() {
-        OpenTable table = loaded;
-        return info.rangeTombstones() == 0 ? RangeTombstones.NONE : table == null ? null : table.ranges();
+    /** The range tombstones. Using them reads nothing if the manifest says that there are none. */
+    public TableRanges rangeTombstones() {
+        return ranges;
     }
 
     /**
@@ -461,22 +459,27 @@ public final class TableReader implements Closeable {
      * @return true if it hides all entries of this table in the stretch
      */
     public boolean hides(Stretch stretch, byte[] key, int length, long tombstone, ScanGuard guard) throws IOException {
-        return tombstone > info.maxRevision()
-                || (tombstone >= info.minRevision() && revisionGroups(guard).narrow(stretch, key, length, tombstone));
+        if (tombstone > info.maxRevision()) {
+            return true;
+        }
+        PagedBlock groups = tombstone < info.minRevision() ? null : revisionGroups(guard);
+        return groups != null && RevisionGroups.narrow(groups, stretch, key, length, tombstone, guard);
     }
 
-    private RevisionGroups revisionGroups(ScanGuard guard) throws IOException {
-        RevisionGroups groups = revisionGroups;
-        if (groups == null) {
+    private @Nullable PagedBlock revisionGroups(ScanGuard guard) throws IOException {
+        OpenTable table = load(guard);
+        BlockHandle handle = table.revisions();
+        if (handle != null && revisionGroups == null) {
             guard.beforeDisk();
-            OpenTable table = load();
-            BlockHandle handle = table.revisions();
-            groups = handle == null
-                    ? RevisionGroups.NONE
-                    : RevisionGroups.decode(new BlockCursor(table.blocks().read(handle), name, handle.offset()));
-            revisionGroups = groups;
+            synchronized (this) {
+                if (revisionGroups == null) {
+                    PagedBlock opened = new PagedBlock(table.blocks(), handle);
+                    filter.charge(opened.residentBytes());
+                    revisionGroups = opened;
+                }
+            }
         }
-        return groups;
+        return revisionGroups;
     }
 
     /** A cursor over the entries, which reads through the cache. */
@@ -552,7 +555,11 @@ public final class TableReader implements Closeable {
                     0,
                     "it has " + count + " entries instead of " + load().footer().entries());
         }
-        revisionGroups(ScanGuard.NONE);
+        PagedBlock groups = revisionGroups(ScanGuard.NONE);
+        if (groups != null) {
+            groups.verify();
+        }
+        ranges.verify();
         deadlines.verify();
         progress.accept(info.sizeBytes() - count / VERIFY_STEP * VERIFY_STEP * bytesPerEntry);
     }
@@ -578,6 +585,7 @@ public final class TableReader implements Closeable {
         List<KeyStretch> damaged = new ArrayList<>();
         try {
             OpenTable table = load();
+            ranges.verify();
             IndexPath path = new IndexPath(table);
             byte[] begin = info.smallestKey();
             for (boolean found = table.footer().entries() > 0 && path.first(); found; found = path.next()) {
@@ -615,7 +623,7 @@ public final class TableReader implements Closeable {
     @Override
     public synchronized void close() throws IOException {
         closed = true;
-        filter.release();
+        filter.close();
         OpenTable table = loaded;
         if (table != null) {
             table.blocks().close();

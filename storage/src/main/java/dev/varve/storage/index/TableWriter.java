@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a sorted table: data blocks, the index from its lowest level up to its root, meta blocks, and footer.
@@ -273,15 +274,20 @@ public final class TableWriter {
      * @return the metadata for the manifest
      * @throws IllegalStateException if there is neither an entry nor a range tombstone
      */
-    public TableInfo finish(RangeTombstones ranges) throws IOException {
-        if (entries == 0 && ranges.isEmpty()) {
-            throw new IllegalStateException("a table needs an entry or a range tombstone");
-        }
-        cover(ranges);
+    public TableInfo finish(FragmentSource ranges) throws IOException {
+        return finish(ranges.cursor(), new byte[0], null);
+    }
+
+    /**
+     * Like {@link #finish(FragmentSource)}, with the range tombstones from {@code start} to before {@code end}.
+     *
+     * @param end null for no bound
+     */
+    public TableInfo finish(FragmentCursor ranges, byte[] start, byte @Nullable [] end) throws IOException {
         if (data.entries() > 0) {
             finishData();
         }
-        return finish(writeIndex(blocks), ranges);
+        return finish(writeIndex(blocks), ranges, start, end);
     }
 
     /** Writes the index of some blocks, from its lowest level up to its root. */
@@ -312,19 +318,11 @@ public final class TableWriter {
     }
 
     /** Extends the table's bounds to cover its range tombstones. */
-    private void cover(RangeTombstones ranges) {
-        List<RangeTombstones.Fragment> fragments = ranges.fragments();
-        if (fragments.isEmpty()) {
-            return;
-        }
-        byte[] start = fragments.getFirst().start();
-        byte[] last = lastBelow(fragments.getLast().end());
-        smallest = entries == 0 || Arrays.compareUnsigned(start, smallest) < 0 ? start : smallest;
-        largest = Arrays.compareUnsigned(last, largest) > 0 ? last : largest;
-        for (RangeTombstones.Fragment fragment : fragments) {
-            maxRevision = Math.max(maxRevision, fragment.revisions()[0]);
-            minRevision = Math.min(minRevision, fragment.revisions()[fragment.revisions().length - 1]);
-        }
+    private void cover(RangeTombstoneBlock.Written ranges) {
+        smallest = entries == 0 ? ranges.start() : RangeTombstones.earlier(ranges.start(), smallest);
+        largest = RangeTombstones.later(lastBelow(ranges.end()), largest);
+        maxRevision = Math.max(maxRevision, ranges.maxRevision());
+        minRevision = Math.min(minRevision, ranges.minRevision());
     }
 
     /** The last key below a bound if there is one, otherwise the bound. */
@@ -347,7 +345,8 @@ public final class TableWriter {
         return span;
     }
 
-    private TableInfo finish(Tree index, RangeTombstones ranges) throws IOException {
+    private TableInfo finish(Tree index, FragmentCursor source, byte[] start, byte @Nullable [] end)
+            throws IOException {
         SortedMap<String, BlockHandle> meta = new TreeMap<>();
         List<IndexItem> leaves = new ArrayList<>();
         DeadlineSpan span = writeDeadlines(leaves);
@@ -355,8 +354,12 @@ public final class TableWriter {
         if (ofDeadlines != null) {
             meta.put(TableFooter.DEADLINES, ofDeadlines.root);
         }
-        if (!ranges.isEmpty()) {
-            meta.put(TableFooter.RANGE_TOMBSTONES, writeBlock(RangeTombstoneBlock.encode(ranges)));
+        RangeTombstoneBlock.Written ranges = RangeTombstoneBlock.write(source, start, end, id, offset, this::write);
+        if (ranges != null) {
+            cover(ranges);
+            meta.put(TableFooter.RANGE_TOMBSTONES, ranges.handle());
+        } else if (entries == 0) {
+            throw new IllegalStateException("a table needs an entry or a range tombstone");
         }
         if (blocks.size() > GROUP_BLOCKS) {
             if (groupRevision > 0) {
@@ -395,7 +398,7 @@ public final class TableWriter {
                 size,
                 entries,
                 tombstones,
-                ranges.count(),
+                ranges == null ? 0 : ranges.count(),
                 smallest,
                 largest,
                 minRevision,

@@ -108,7 +108,9 @@ final class CompactionRunner {
 
         Steps(Compaction merge, BooleanSupplier cancelled) {
             this.cancelled = cancelled;
-            long entries = merge.inputs().mapToLong(TableInfo::entries).sum();
+            long entries = merge.inputs()
+                    .mapToLong(table -> table.entries() + table.rangeTombstones())
+                    .sum();
             Set<Long> victims = collector.victims();
             long moved =
                     merge.inputs().mapToLong(table -> table.bytesIn(victims)).sum();

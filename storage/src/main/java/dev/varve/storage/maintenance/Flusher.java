@@ -6,8 +6,8 @@ import dev.varve.storage.compaction.MergeResult;
 import dev.varve.storage.compaction.RemovedRuns;
 import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.StateListener;
+import dev.varve.storage.index.FragmentSource;
 import dev.varve.storage.index.Memtable;
-import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
@@ -329,7 +329,7 @@ public final class Flusher implements AutoCloseable {
     /** @param tables all tables that exist already */
     private MergeRequest merge(Version.Frozen frozen, Levels tables) {
         Memtable memtable = frozen.memtable();
-        RangeTombstones ranges = memtable.rangeTombstones();
+        FragmentSource ranges = memtable.ranges().forFlush();
         long last = frozen.through().revision();
         LiveVersions live = readers.live(last, ranges, (key, length) -> true);
         long first = Math.min(last, readers.checkpointRevision().getAsLong() + 1);

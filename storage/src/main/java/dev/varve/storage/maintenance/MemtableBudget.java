@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets the memtables of all stores of a node take about the memory of a lone store's three, and cover less than 256 MiB
- * of log. The <em>weight</em> of a memtable is the larger of two parts: of a full memtable, and of 64 MiB of log.
+ * of log. The <em>weight</em> of a memtable is the largest of three parts: of a full memtable, of its heap for range
+ * tombstones, and of 64 MiB of log.
  *
  * <ul>
  * <li>When the active memtables together weigh 1.5, the heaviest is flushed.
@@ -96,7 +97,9 @@ public final class MemtableBudget {
     }
 
     private double weight(Memtable memtable) {
-        return Math.max((double) memtable.usedBytes() / memtableBytes, (double) memtable.logBytes() / LOG_BYTES);
+        double memory = Math.max(
+                (double) memtable.usedBytes() / memtableBytes, memtable.ranges().fill());
+        return Math.max(memory, (double) memtable.logBytes() / LOG_BYTES);
     }
 
     private double weight(Version version) {

@@ -5,10 +5,10 @@ import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.compaction.LiveVersions;
 import dev.varve.storage.compaction.MergeRequest;
 import dev.varve.storage.compaction.RemovedRuns;
+import dev.varve.storage.index.FragmentSource;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.LevelCursor;
 import dev.varve.storage.index.MergingCursor;
-import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.versions.Levels;
@@ -56,7 +56,7 @@ final class MergeBuilder {
      */
     private MergeRequest gathering(Compaction due, Levels tables, BooleanSupplier cancelled) throws IOException {
         List<TableReader> upper = readers(due.upper(), byId(tables));
-        LiveVersions live = readers.live(ranges(List.of(upper)), (key, length) -> true);
+        LiveVersions live = readers.live(ranges(upper, List.of()), (key, length) -> true);
         return new MergeRequest(
                 0,
                 source(due, upper, List.of()),
@@ -74,7 +74,7 @@ final class MergeBuilder {
         Map<Long, TableReader> byId = byId(tables);
         List<TableReader> upper = readers(due.upper(), byId);
         List<TableReader> lower = readers(due.lower(), byId);
-        RangeTombstones ranges = ranges(List.of(upper, lower));
+        FragmentSource ranges = ranges(upper, lower);
         LiveVersions live = readers.live(ranges, tables.below(due.target()));
         RemovedRuns removed = RemovedRuns.of(
                 picker.flushBytes(),
@@ -113,7 +113,7 @@ final class MergeBuilder {
         List<IndexCursor> sources = new ArrayList<>();
         runs.forEach(run -> sources.add(new LevelCursor(run, TableReader::sequentialCursor)));
         MergingCursor merged = new MergingCursor(sources);
-        LiveVersions live = readers.live(ranges(runs), tables.below(due.target()));
+        LiveVersions live = readers.live(FragmentSource.ofRuns(runs), tables.below(due.target()));
         return new MergeRequest(
                 due.target(),
                 merged,
@@ -143,14 +143,11 @@ final class MergeBuilder {
         return new MergingCursor(sources);
     }
 
-    private static RangeTombstones ranges(List<List<TableReader>> runs) throws IOException {
-        List<RangeTombstones> ranges = new ArrayList<>();
-        for (List<TableReader> tables : runs) {
-            for (TableReader table : tables) {
-                ranges.add(table.rangeTombstones());
-            }
-        }
-        return RangeTombstones.union(ranges);
+    private static FragmentSource ranges(List<TableReader> upper, List<TableReader> lower) {
+        List<FragmentSource> sources = new ArrayList<>();
+        upper.forEach(table -> sources.add(table.rangeTombstones()));
+        sources.add(FragmentSource.ofRun(lower));
+        return FragmentSource.union(sources);
     }
 
     private static Map<Long, TableReader> byId(Levels tables) {

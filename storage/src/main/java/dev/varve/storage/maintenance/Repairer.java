@@ -8,6 +8,7 @@ import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.index.EntryKind;
+import dev.varve.storage.index.FragmentSource;
 import dev.varve.storage.index.GapCursor;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
@@ -15,7 +16,6 @@ import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyStretch;
 import dev.varve.storage.index.LevelCursor;
 import dev.varve.storage.index.MergingCursor;
-import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.log.ReadMode;
@@ -329,7 +329,7 @@ public final class Repairer implements Closeable {
             Set<Long> segments)
             throws IOException {
         List<IndexCursor> sources = new ArrayList<>();
-        List<RangeTombstones> ranges = new ArrayList<>();
+        List<FragmentSource> ranges = new ArrayList<>();
         for (TableReader table : levels.all()) {
             if (ids.contains(table.info().id()) && !isLost(table.info(), stretches)) {
                 sources.add(new GapCursor(table.sequentialCursor(), table.info().smallestKey(), stretches));
@@ -337,7 +337,7 @@ public final class Repairer implements Closeable {
             }
         }
         sources.add(new RowsCursor(replica, stretches, below(levels, target), newest));
-        LiveVersions live = readers.live(RangeTombstones.union(ranges), levels.below(target));
+        LiveVersions live = readers.live(FragmentSource.union(ranges), levels.below(target));
         return new MergeRequest(
                 target,
                 new MergingCursor(sources),

@@ -495,13 +495,11 @@ public final class Applier {
         if (ranges.isEmpty()) {
             return;
         }
-        RangeTombstones added = RangeTombstones.ofWrite(ranges);
+        RangeTombstones rest = versions.current().active().addRangeTombstones(RangeTombstones.ofWrite(ranges));
         ranges.clear();
-        if (!versions.current().active().addRangeTombstones(added)) {
+        while (!rest.isEmpty()) {
             freeze(recordPosition, 0);
-            if (!versions.current().active().addRangeTombstones(added)) {
-                throw new IllegalStateException("range tombstones do not fit into an empty memtable");
-            }
+            rest = versions.current().active().addRangeTombstones(rest);
         }
     }
 

@@ -2,6 +2,7 @@ package dev.varve.storage.versions;
 
 import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.index.TableRanges;
 import dev.varve.storage.index.TableReader;
 import java.io.IOException;
 import java.util.HashMap;
@@ -47,12 +48,10 @@ public final class Covers {
             return 1;
         }
         try {
-            List<RangeTombstones.Fragment> ranges = upper.rangeTombstones().fragments();
-            int step = 1 + ranges.size() / SAMPLE;
+            TableRanges.Sample sample = upper.rangeTombstones().sample(SAMPLE);
             double covered = 0;
-            for (int i = 0; i < ranges.size(); i += step) {
-                covered += step
-                        * table.shareOf(ranges.get(i).start(), ranges.get(i).end());
+            for (RangeTombstones.Fragment range : sample.fragments()) {
+                covered += sample.each() * table.shareOf(range.start(), range.end());
             }
             return Math.min(1, covered);
         } catch (IOException e) {

@@ -4,12 +4,12 @@ import dev.varve.storage.compaction.Compaction;
 import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.compaction.LiveVersions;
 import dev.varve.storage.compaction.RemovedRuns;
+import dev.varve.storage.index.FragmentSource;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.KeyDigests;
 import dev.varve.storage.index.KeyStretch;
 import dev.varve.storage.index.LevelCursor;
 import dev.varve.storage.index.MergingCursor;
-import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import java.io.IOException;
@@ -148,10 +148,13 @@ public record Levels(List<List<TableReader>> levels) {
 
             @Override
             public boolean mayHoldWithin(byte[] start, byte[] end) {
-                return levels.stream()
-                        .skip(level + 1L)
-                        .flatMap(List::stream)
-                        .anyMatch(table -> overlaps(table, start, end));
+                for (List<TableReader> tables : levels.subList(level + 1, levels.size())) {
+                    int first = LevelCursor.find(tables, start);
+                    if (first < tables.size() && overlaps(tables.get(first), start, end)) {
+                        return true;
+                    }
+                }
+                return false;
             }
         };
     }
@@ -160,18 +163,13 @@ public record Levels(List<List<TableReader>> levels) {
      * Opens these tables for a merge that does not rewrite them, but checks whether they have other keys. Null if there
      * are no tables.
      */
-    public RemovedRuns.Elsewhere.@Nullable Opener elsewhere(RangeTombstones merged) {
+    public RemovedRuns.Elsewhere.@Nullable Opener elsewhere(FragmentSource merged) {
         return all().isEmpty()
                 ? null
-                : () -> {
-                    List<RangeTombstones> ranges = new ArrayList<>(List.of(merged));
-                    for (TableReader table : all()) {
-                        ranges.add(table.rangeTombstones());
-                    }
-                    return new RemovedRuns.Elsewhere(
-                            new MergingCursor(List.copyOf(cursors(TableReader::cursor))),
-                            RangeTombstones.union(ranges));
-                };
+                : () -> new RemovedRuns.Elsewhere(
+                        new MergingCursor(List.copyOf(cursors(TableReader::cursor))),
+                        FragmentSource.union(List.of(merged, FragmentSource.ofRuns(withRangeTombstones())))
+                                .cursor());
     }
 
     /** The tables below a merge that it does not rewrite, and that overlap its key range. */

@@ -2,9 +2,9 @@ package dev.varve.storage.versions;
 
 import dev.varve.storage.index.LevelCursor;
 import dev.varve.storage.index.Memtable;
-import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.Stretch;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.index.TableRanges;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.ScanGuard;
 import java.io.IOException;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class RangeCover {
 
     /** The result of a lookup in memory that would have to read from the device. */
-    public static final long COLD = -1;
+    public static final long COLD = TableRanges.COLD;
 
     private final List<Memtable> memtables;
 
@@ -48,28 +48,35 @@ public final class RangeCover {
     }
 
     /**
-     * The newest range tombstone of a key.
+     * Finds a range tombstone that hides an entry. Tables without later revisions than the entry's are not read.
      *
+     * @param revision revision of the entry
      * @param maxRevision ignores newer tombstones
      * @param resident true to read only from memory
-     * @return its revision; 0 if there is none; {@link #COLD} if {@code resident} is set and a table is not in memory
+     * @return its revision; 0 if there is none; {@link #COLD} if {@code resident} is set and a page is not in memory
      */
-    public long covering(byte[] indexKey, long maxRevision, boolean resident) throws IOException {
-        long newest = 0;
-        for (Memtable memtable : memtables) {
-            newest = Math.max(newest, memtable.rangeTombstones().covering(indexKey, indexKey.length, maxRevision));
-        }
-        for (List<TableReader> run : runs) {
-            TableReader table = LevelCursor.candidate(run, indexKey);
-            if (table != null) {
-                RangeTombstones ranges = resident ? table.residentRangeTombstones() : table.rangeTombstones();
-                if (ranges == null) {
-                    return COLD;
-                }
-                newest = Math.max(newest, ranges.covering(indexKey, indexKey.length, maxRevision));
+    public long hiding(byte[] indexKey, long revision, long maxRevision, boolean resident) throws IOException {
+        for (int i = 0; i < memtables.size(); i++) {
+            long tombstone = memtables.get(i).rangeTombstones().covering(indexKey, indexKey.length, maxRevision);
+            if (tombstone > revision) {
+                return tombstone;
             }
         }
-        return newest;
+        for (int i = 0; i < runs.size(); i++) {
+            TableReader table = LevelCursor.candidate(runs.get(i), indexKey);
+            if (table != null && hasRevisions(table, revision, maxRevision)) {
+                long tombstone = table.rangeTombstones().covering(indexKey, maxRevision, resident);
+                if (tombstone == COLD || tombstone > revision) {
+                    return tombstone;
+                }
+            }
+        }
+        return 0;
+    }
+
+    /** True if a table may have revisions after the first one, up to the second one. */
+    private static boolean hasRevisions(TableReader table, long after, long upTo) {
+        return table.info().maxRevision() > after && table.info().minRevision() <= upTo;
     }
 
     /** Creates an object that finds the range tombstones of successive keys, as of a revision. */
@@ -122,7 +129,7 @@ public final class RangeCover {
         guard.spend(1);
         stretch.reset();
         for (Memtable memtable : memtables) {
-            memtable.rangeTombstones().narrow(stretch, key, length, maxRevision);
+            memtable.ranges().narrow(stretch, key, length, maxRevision);
         }
         byte[] indexKey = Arrays.copyOf(key, length);
         for (List<TableReader> run : runs) {
@@ -130,10 +137,9 @@ public final class RangeCover {
             TableReader before = behind == 0 ? null : run.get(behind - 1);
             byte[] next = behind == run.size() ? null : run.get(behind).info().smallestKey();
             if (before != null && Arrays.compareUnsigned(before.info().largestKey(), indexKey) >= 0) {
-                if (before.residentRangeTombstones() == null) {
-                    guard.beforeDisk();
+                if (hasRevisions(before, stretch.revision(), maxRevision)) {
+                    before.rangeTombstones().narrow(stretch, indexKey, maxRevision, guard);
                 }
-                before.rangeTombstones().narrow(stretch, key, length, maxRevision);
                 stretch.narrow(before.info().smallestKey(), next);
             } else {
                 stretch.narrow(before == null ? null : behind(before.info()), next);

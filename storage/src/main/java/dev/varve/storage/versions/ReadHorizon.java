@@ -1,7 +1,7 @@
 package dev.varve.storage.versions;
 
 import dev.varve.storage.compaction.LiveVersions;
-import dev.varve.storage.index.RangeTombstones;
+import dev.varve.storage.index.FragmentSource;
 import java.util.function.LongSupplier;
 import java.util.stream.LongStream;
 
@@ -37,7 +37,7 @@ public record ReadHorizon(
     }
 
     /** Decides which entries and range tombstones of a merge are live. */
-    public LiveVersions live(RangeTombstones ranges, LiveVersions.Depths depths) {
+    public LiveVersions live(FragmentSource ranges, LiveVersions.Depths depths) {
         return live(checkpointRevision.getAsLong(), ranges, depths);
     }
 
@@ -46,7 +46,7 @@ public record ReadHorizon(
      *
      * @param checkpoint revision of the new checkpoint
      */
-    public LiveVersions live(long checkpoint, RangeTombstones ranges, LiveVersions.Depths depths) {
+    public LiveVersions live(long checkpoint, FragmentSource ranges, LiveVersions.Depths depths) {
         // Read before the registered revisions, so that no revision falls between the two.
         long visible = visibleRevision.getAsLong();
         long historyFrom = history.beginMerge(visible);

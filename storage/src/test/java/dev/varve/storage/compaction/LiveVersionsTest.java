@@ -3,6 +3,7 @@ package dev.varve.storage.compaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.index.RangeTombstones;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -15,7 +16,7 @@ class LiveVersionsTest {
     private static final LiveVersions.Depths NOTHING_BELOW = (key, length) -> false;
 
     /** Which of these are kept; {@code k7} is a version of k with revision 7, {@code k7-} its removal. */
-    private static List<String> kept(LiveVersions live, String... versions) {
+    private static List<String> kept(LiveVersions live, String... versions) throws IOException {
         List<String> kept = new ArrayList<>();
         for (String version : versions) {
             byte[] key = version.substring(0, 1).getBytes(StandardCharsets.UTF_8);
@@ -46,37 +47,37 @@ class LiveVersionsTest {
         return ranges;
     }
 
-    private static List<Long> keptTombstones(LiveVersions live) {
-        return live.rangeTombstones().fragments().stream()
+    private static List<Long> keptTombstones(LiveVersions live) throws IOException {
+        return RangeTombstones.copyOf(live.rangeTombstones(), null, null).fragments().stream()
                 .flatMapToLong(fragment -> Arrays.stream(fragment.revisions()))
                 .boxed()
                 .toList();
     }
 
     @Test
-    void withoutReadersTheNewestVisibleVersionIsKept() {
+    void withoutReadersTheNewestVisibleVersionIsKept() throws IOException {
         assertThat(kept(live(9, OLDER_BELOW, 9), "a7", "a5", "a1", "b2")).containsExactly("a7", "b2");
     }
 
     @Test
-    void whatIsNotVisibleYetIsKept() {
+    void whatIsNotVisibleYetIsKept() throws IOException {
         assertThat(kept(live(9, OLDER_BELOW, 9), "a12", "a10", "a9", "a8")).containsExactly("a12", "a10", "a9");
     }
 
     @Test
-    void whatBecameVisibleWhileTheRegisteredWereTakenIsKept() {
+    void whatBecameVisibleWhileTheRegisteredWereTakenIsKept() throws IOException {
         assertThat(kept(live(5, OLDER_BELOW, 9), "a8", "a6", "a4")).containsExactly("a8", "a6");
     }
 
     @Test
-    void eachReaderKeepsTheNewestItSees() {
+    void eachReaderKeepsTheNewestItSees() throws IOException {
         assertThat(kept(live(9, OLDER_BELOW, 3, 6, 9), "a8", "a7", "a5", "a4", "a3", "a2"))
                 .containsExactly("a8", "a5", "a3");
         assertThat(kept(live(9, OLDER_BELOW, 3, 6, 9), "a2", "a1")).containsExactly("a2");
     }
 
     @Test
-    void whatTheNewestReaderDoesNotSeeIsOld() {
+    void whatTheNewestReaderDoesNotSeeIsOld() throws IOException {
         LiveVersions live = live(removed(8), 9, OLDER_BELOW, 3, 9);
         assertThat(live.keep(new byte[] {'a'}, 1, 3, false)).isTrue();
         assertThat(live.isOld()).as("removed since").isTrue();
@@ -89,62 +90,62 @@ class LiveVersionsTest {
     }
 
     @Test
-    void ofTwoChangesWithOneRevisionTheFirstCounts() {
+    void ofTwoChangesWithOneRevisionTheFirstCounts() throws IOException {
         assertThat(kept(live(9, OLDER_BELOW, 9), "a10", "a10-", "b7-", "b7")).containsExactly("a10", "b7-");
     }
 
     @Test
-    void aRemovalGoesOnHidingWhatIsBelow() {
+    void aRemovalGoesOnHidingWhatIsBelow() throws IOException {
         assertThat(kept(live(9, OLDER_BELOW, 9), "a7-", "a5")).containsExactly("a7-");
     }
 
     @Test
-    void aRemovalThatHidesNothingGoesWithWhatItHid() {
+    void aRemovalThatHidesNothingGoesWithWhatItHid() throws IOException {
         assertThat(kept(live(9, NOTHING_BELOW, 9), "a7-", "a5", "b6")).containsExactly("b6");
     }
 
     @Test
-    void aRemovalStaysWhileAReaderSeesWhatItHides() {
+    void aRemovalStaysWhileAReaderSeesWhatItHides() throws IOException {
         assertThat(kept(live(9, NOTHING_BELOW, 5, 9), "a7-", "a5", "a2")).containsExactly("a7-", "a5");
     }
 
     @Test
-    void aRemovalGoesIfTheOldestReaderSeesNothingElse() {
+    void aRemovalGoesIfTheOldestReaderSeesNothingElse() throws IOException {
         assertThat(kept(live(9, NOTHING_BELOW, 7, 9), "a7-", "a5")).isEmpty();
         assertThat(kept(live(9, NOTHING_BELOW, 7, 9), "a8", "a7-", "a5")).containsExactly("a8");
     }
 
     @Test
-    void aRemovalThatIsNotVisibleYetIsKept() {
+    void aRemovalThatIsNotVisibleYetIsKept() throws IOException {
         assertThat(kept(live(9, NOTHING_BELOW, 9), "a10-", "a4")).containsExactly("a10-", "a4");
     }
 
     @Test
-    void whatARangeTombstoneHidesFromEveryReaderGoes() {
+    void whatARangeTombstoneHidesFromEveryReaderGoes() throws IOException {
         assertThat(kept(live(removed(6), 9, OLDER_BELOW, 9), "a7", "a5", "b5-", "c6", "z1"))
                 .containsExactly("a7", "c6", "z1");
     }
 
     @Test
-    void whatAReaderSeesBeforeTheRangeWasRemovedIsKept() {
+    void whatAReaderSeesBeforeTheRangeWasRemovedIsKept() throws IOException {
         assertThat(kept(live(removed(6), 9, OLDER_BELOW, 5, 9), "a7", "a5", "a4", "b3"))
                 .containsExactly("a7", "a5", "b3");
         assertThat(kept(live(removed(3, 6), 9, OLDER_BELOW, 5, 9), "a4", "b2")).containsExactly("a4");
     }
 
     @Test
-    void aRangeTombstoneThatIsNotVisibleYetHidesNothing() {
+    void aRangeTombstoneThatIsNotVisibleYetHidesNothing() throws IOException {
         assertThat(kept(live(removed(12), 9, OLDER_BELOW, 9), "a5")).containsExactly("a5");
     }
 
     @Test
-    void ofRangeTombstonesTheNewestThatEachReaderSeesIsKept() {
+    void ofRangeTombstonesTheNewestThatEachReaderSeesIsKept() throws IOException {
         assertThat(keptTombstones(live(removed(2, 4, 6, 8, 11), 9, OLDER_BELOW, 5, 9)))
                 .containsExactly(11L, 8L, 4L);
     }
 
     @Test
-    void aRangeTombstoneGoesWhenNothingBelowIsHidden() {
+    void aRangeTombstoneGoesWhenNothingBelowIsHidden() throws IOException {
         LiveVersions.Depths onlyBehindM = new LiveVersions.Depths() {
             @Override
             public boolean mayHold(byte[] key, int keyLength) {

@@ -5,11 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.StoreId;
+import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.EntryKind;
+import dev.varve.storage.index.FragmentSource;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyDigests;
 import dev.varve.storage.index.Memtable;
 import dev.varve.storage.index.RangeTombstones;
+import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.log.SegmentSet;
 import dev.varve.storage.log.ValueSegments;
@@ -18,6 +22,9 @@ import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -47,6 +54,12 @@ class TableMergerTest {
 
     /** The size of a table that is written to a level. */
     private long sizeBytes(int level, Codec codec) throws IOException {
+        return write(level, codec, RangeTombstones.NONE, Long.MAX_VALUE)
+                .getFirst()
+                .sizeBytes();
+    }
+
+    private List<TableInfo> write(int level, Codec codec, RangeTombstones ranges, long tableBytes) throws IOException {
         SegmentSet segments = new SegmentSet();
         ValueSegments values = new ValueSegments(
                 DiskFileSystem.instance(), directory, STORE, () -> ++lastId, 1 << 20, codec, segments);
@@ -68,11 +81,11 @@ class TableMergerTest {
                 null,
                 new LiveVersions(
                         Long.MAX_VALUE, new long[] {Long.MAX_VALUE}, RangeTombstones.NONE, (key, length) -> true),
-                RangeTombstones.NONE,
-                Long.MAX_VALUE,
+                ranges,
+                tableBytes,
                 Set.of(),
                 () -> false));
-        return merged.tables().getFirst().sizeBytes();
+        return merged.tables();
     }
 
     @Test
@@ -82,5 +95,43 @@ class TableMergerTest {
         assertThat(sizeBytes(0, Codec.ZSTD)).isEqualTo(fast);
         assertThat(sizeBytes(1, Codec.ZSTD)).isLessThan(fast * 8 / 10);
         assertThat(sizeBytes(6, Codec.ZSTD)).isLessThan(fast * 8 / 10);
+    }
+
+    private static byte[] key(int number, int part) {
+        return IndexKey.of(
+                Frames.USER, ByteBuffer.allocate(8).putInt(number).putInt(part).array());
+    }
+
+    @Test
+    void rangeTombstonesFillTablesLikeEntries() throws IOException {
+        List<RangeTombstones.Fragment> fragments = new ArrayList<>();
+        for (int number : new int[] {0, 500, 2_000}) {
+            for (int part = 0; part < 5_000; part++) {
+                fragments.add(
+                        new RangeTombstones.Fragment(key(number, 2 * part), key(number, 2 * part + 1), new long[] {7}));
+            }
+        }
+        RangeTombstones ranges = RangeTombstones.of(fragments).with(key(600, 0), key(990, 0), 1);
+        List<TableInfo> tables = write(1, Codec.LZ4, ranges, 8 << 10);
+        assertThat(tables).allSatisfy(table -> assertThat(table.sizeBytes()).isLessThan(10 << 10));
+        assertThat(tables.stream().mapToLong(TableInfo::entries).sum()).isEqualTo(1_000);
+        for (int i = 1; i < tables.size(); i++) {
+            assertThat(Arrays.compareUnsigned(
+                            tables.get(i - 1).largestKey(), tables.get(i).smallestKey()))
+                    .isNotPositive();
+        }
+        BlockCache cache = new BlockCache(0, 0);
+        List<TableReader> readers = tables.stream()
+                .map(table ->
+                        new TableReader(DiskFileSystem.instance(), directory, STORE, table, new SegmentSet(), cache))
+                .toList();
+        try {
+            assertThat(RangeTombstones.copyOf(FragmentSource.ofRun(readers), null, null))
+                    .hasToString(ranges.toString());
+        } finally {
+            for (TableReader reader : readers) {
+                reader.close();
+            }
+        }
     }
 }

@@ -3,6 +3,7 @@ package dev.varve.storage.index;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -26,6 +27,10 @@ class RangeTombstonesTest {
 
     private static RangeTombstones with(RangeTombstones ranges, Range range) {
         return ranges.with(key(range.start), key(range.end), range.revision);
+    }
+
+    private static RangeTombstones union(List<FragmentSource> sets) throws IOException {
+        return RangeTombstones.copyOf(FragmentSource.union(sets), null, null);
     }
 
     private static Range range(Random random, int most) {
@@ -98,11 +103,11 @@ class RangeTombstonesTest {
     }
 
     @Test
-    void severalSetsTogetherSayWhatEachSays() {
+    void severalSetsTogetherSayWhatEachSays() throws IOException {
         Random random = new Random(2);
         for (int i = 0; i < 300; i++) {
             List<Range> added = new ArrayList<>();
-            List<RangeTombstones> sets = new ArrayList<>();
+            List<FragmentSource> sets = new ArrayList<>();
             for (int j = random.nextInt(5); j > 0; j--) {
                 RangeTombstones set = RangeTombstones.NONE;
                 for (int k = random.nextInt(4); k > 0; k--) {
@@ -112,12 +117,12 @@ class RangeTombstonesTest {
                 }
                 sets.add(set);
             }
-            assertSame(RangeTombstones.union(sets), added);
+            assertSame(union(sets), added);
         }
     }
 
     @Test
-    void aPartSaysTheSameWithinItsBoundsAndNothingBeyond() {
+    void aPartSaysTheSameWithinItsBoundsAndNothingBeyond() throws IOException {
         Random random = new Random(3);
         for (int i = 0; i < 300; i++) {
             List<Range> added = List.of(range(random, 10), range(random, 10), range(random, 10));
@@ -131,19 +136,21 @@ class RangeTombstonesTest {
                     .map(r -> new Range(Math.max(r.start, from), Math.min(r.end, to), r.revision))
                     .filter(r -> r.start < r.end)
                     .toList();
-            assertSame(ranges.within(key(from), key(to)), cut);
+            assertSame(RangeTombstones.copyOf(ranges, key(from), key(to)), cut);
             assertSame(
-                    RangeTombstones.union(List.of(ranges.within(null, key(from)), ranges.within(key(from), null))),
+                    union(List.of(
+                            RangeTombstones.copyOf(ranges, null, key(from)),
+                            RangeTombstones.copyOf(ranges, key(from), null))),
                     added);
-            assertSame(ranges.within(null, null), added);
+            assertSame(RangeTombstones.copyOf(ranges, null, null), added);
         }
     }
 
     @Test
-    void whatWasCutAndIsPutTogetherAgainIsOneFragment() {
+    void whatWasCutAndIsPutTogetherAgainIsOneFragment() throws IOException {
         RangeTombstones ranges = RangeTombstones.NONE.with(key(1), key(9), 5);
-        RangeTombstones parts =
-                RangeTombstones.union(List.of(ranges.within(null, key(4)), ranges.within(key(4), null)));
+        RangeTombstones parts = union(
+                List.of(RangeTombstones.copyOf(ranges, null, key(4)), RangeTombstones.copyOf(ranges, key(4), null)));
         assertThat(parts.fragments()).hasSize(1);
     }
 
@@ -169,12 +176,14 @@ class RangeTombstonesTest {
     }
 
     @Test
-    void aSelectionDropsRevisionsAndFragments() {
+    void aSelectionDropsRevisionsAndFragments() throws IOException {
         RangeTombstones ranges = RangeTombstones.NONE.with(key(1), key(5), 3).with(key(3), key(8), 7);
-        RangeTombstones odd = ranges.select(fragment -> fragment.revisions()[0] == 7 ? new long[] {7} : new long[0]);
+        RangeTombstones odd = RangeTombstones.copyOf(
+                ranges.select(fragment -> fragment.revisions()[0] == 7 ? new long[] {7} : new long[0]), null, null);
         assertSame(odd, List.of(new Range(3, 8, 7)));
         assertThat(odd.fragments()).hasSize(1);
-        assertThat(ranges.select(fragment -> new long[0])).isSameAs(RangeTombstones.NONE);
+        assertThat(RangeTombstones.copyOf(ranges.select(fragment -> new long[0]), null, null))
+                .isSameAs(RangeTombstones.NONE);
     }
 
     @Test

@@ -89,7 +89,8 @@ class MergeBuilderTest {
             MergeRequest merge = builder.build(
                     new Compaction(1, List.of(table.info()), List.of(), 1), levels, Set.of(), () -> false);
             boolean kept = merge.live().keep(KEY, KEY.length, 3, false);
-            assertThat(merge.ranges().isEmpty()).isEqualTo(!kept);
+            assertThat(RangeTombstones.copyOf(merge.ranges(), null, null).isEmpty())
+                    .isEqualTo(!kept);
         }
     }
 
@@ -108,13 +109,14 @@ class MergeBuilderTest {
                     directory.resolve(new FileName(FileKind.TABLE, 8).toString()), StandardOpenOption.WRITE)) {
                 file.truncate(100);
             }
-            assertThatThrownBy(() -> builder.build(rewriting, levels, Set.of(), () -> false))
-                    .isInstanceOf(CorruptionException.class)
-                    .hasMessageContaining(new FileName(FileKind.TABLE, 8).toString());
-            assertThat(builder.build(rewriting, levels, Set.of(8L), () -> false)
+            assertThatThrownBy(() -> builder.build(rewriting, levels, Set.of(), () -> false)
                             .source()
                             .seek(null))
-                    .isTrue();
+                    .isInstanceOf(CorruptionException.class)
+                    .hasMessageContaining(new FileName(FileKind.TABLE, 8).toString());
+            MergeRequest merge = builder.build(rewriting, levels, Set.of(8L), () -> false);
+            assertThat(merge.source().seek(null)).isTrue();
+            assertThat(merge.live().keep(key("b"), key("b").length, 1, false)).isFalse();
         }
     }
 }

@@ -261,14 +261,14 @@ class LevelsTest {
         for (String keyAndRevision : expected) {
             byte[] key = key(keyAndRevision.substring(0, 1));
             long revision = Long.parseLong(keyAndRevision.substring(1));
-            assertThat(ranges.covering(key, Long.MAX_VALUE, false))
+            assertThat(ranges.hiding(key, 0, Long.MAX_VALUE, false))
                     .as(keyAndRevision)
                     .isEqualTo(revision);
             assertThat(walk.covering(key, 2)).as(keyAndRevision).isEqualTo(revision);
             assertThat(ranges.walk(Long.MAX_VALUE).covering(key, 2)).isEqualTo(revision);
         }
-        assertThat(ranges.covering(key("c"), 6, false)).isEqualTo(4);
-        assertThat(ranges.covering(key("e"), 6, true)).isZero();
+        assertThat(ranges.hiding(key("c"), 0, 6, false)).isEqualTo(4);
+        assertThat(ranges.hiding(key("e"), 0, 6, true)).isZero();
     }
 
     @Test
@@ -276,10 +276,10 @@ class LevelsTest {
         Levels levels = Levels.of(List.of(table(RangeTombstones.NONE.with(key("b"), key("d"), 4))), Map.of());
         RangeCover ranges =
                 new RangeCover(new Memtable(Arena.ofAuto().allocate(4 << 10, 8), KeyDigests.PLAIN), List.of(), levels);
-        assertThat(ranges.covering(key("c"), 9, true)).isEqualTo(RangeCover.COLD);
-        assertThat(ranges.covering(key("x"), 9, true)).isZero();
-        assertThat(ranges.covering(key("c"), 9, false)).isEqualTo(4);
-        assertThat(ranges.covering(key("c"), 9, true)).isEqualTo(4);
+        assertThat(ranges.hiding(key("c"), 0, 9, true)).isEqualTo(RangeCover.COLD);
+        assertThat(ranges.hiding(key("x"), 0, 9, true)).isZero();
+        assertThat(ranges.hiding(key("c"), 0, 9, false)).isEqualTo(4);
+        assertThat(ranges.hiding(key("c"), 0, 9, true)).isEqualTo(4);
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.compaction.LiveVersions;
 import dev.varve.storage.index.RangeTombstones;
+import java.io.IOException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
@@ -12,7 +13,7 @@ class ReadHorizonTest {
     private static final byte[] KEY = {'k'};
 
     @Test
-    void whatTheNewCheckpointShowsIsKeptThoughSomethingNewerBecomesVisibleMeanwhile() {
+    void whatTheNewCheckpointShowsIsKeptThoughSomethingNewerBecomesVisibleMeanwhile() throws IOException {
         AtomicInteger looks = new AtomicInteger();
         ReadHorizon readers = new ReadHorizon(
                 () -> looks.getAndIncrement() == 0 ? 15 : 18, () -> 3, new SnapshotRegistry(() -> 0, 1));
