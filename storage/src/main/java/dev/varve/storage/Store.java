@@ -87,6 +87,7 @@ public class Store implements AutoCloseable {
     private static StateOptions sizes(StoreOptions options) {
         return new StateOptions(
                 options.segmentBytes(),
+                options.segmentBytesMax(),
                 options.memtableBytes(),
                 options.checkpointBytes(),
                 options.checkpointRecords(),

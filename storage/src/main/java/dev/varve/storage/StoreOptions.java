@@ -13,7 +13,8 @@ import java.time.Duration;
  * @param maxBatchBytes largest batch, up to 64 MiB: keys, values, and {@link #CHANGE_BYTES} for each change. A batch is
  *     one record of the log. 8 MiB
  * @param segmentBytes size to which a log segment is preallocated, 256 KiB to 1 GiB. Larger segments mean fewer files,
- *     but the store frees space only by whole segments. 64 MiB
+ *     but the store frees space only by whole segments. 0, the default, stands for 1/512 of the store, between 64 MiB
+ *     and 1 GiB
  * @param memtableBytes a memtable of this size is flushed to a sorted table. Larger memtables make fewer tables, take
  *     more memory (up to three are held) and replay longer. 32 MiB
  * @param checkpointBytes the store also flushes when no table covers so many bytes of log. This bounds the replay when
@@ -74,7 +75,7 @@ public record StoreOptions(
             4 * KIB,
             8 * MIB,
             8 * MIB,
-            64 * MIB,
+            0,
             32 * MIB,
             32L * MIB,
             100_000,
@@ -90,7 +91,9 @@ public record StoreOptions(
         bounds("maxKeyBytes", maxKeyBytes, 1, 65_535);
         bounds("maxValueBytes", maxValueBytes, 1, VALUE_BYTES_BOUND);
         bounds("maxBatchBytes", maxBatchBytes, 1, 64 * MIB);
-        bounds("segmentBytes", segmentBytes, 256 * KIB, 1 << 30);
+        if (segmentBytes != 0) {
+            bounds("segmentBytes", segmentBytes, 256 * KIB, 1 << 30);
+        }
         bounds("memtableBytes", memtableBytes, 64 * KIB, 1 << 30);
         bounds("checkpointBytes", checkpointBytes, 64 * KIB, 1L << 40);
         bounds("checkpointRecords", checkpointRecords, 100, Integer.MAX_VALUE);
@@ -121,6 +124,17 @@ public record StoreOptions(
     @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
     public StoreOptions withDefaultRetention() {
         return logRetentionBytes == 0 ? withLogRetentionBytes(1L << 30) : this;
+    }
+
+    /** The size of a log segment. If none was set, this is 64 MiB, which stores above 32 GiB exceed. */
+    @Override
+    public int segmentBytes() {
+        return segmentBytes == 0 ? 64 * MIB : segmentBytes;
+    }
+
+    /** The size up to which segments grow in a very large store. */
+    int segmentBytesMax() {
+        return segmentBytes == 0 ? 1 << 30 : segmentBytes;
     }
 
     private static void bounds(String name, long value, long min, long max) {

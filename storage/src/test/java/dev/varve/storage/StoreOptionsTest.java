@@ -63,13 +63,21 @@ class StoreOptionsTest {
     }
 
     @Test
+    void segmentsGrowUnlessTheirSizeIsSet() {
+        StoreOptions unset = DEFAULTS.withCacheBytes(0);
+        assertThat(unset.segmentBytes()).isEqualTo(64 << 20);
+        assertThat(unset.segmentBytesMax()).isEqualTo(1 << 30);
+        assertThat(DEFAULTS.withSegmentBytes(64 << 20).segmentBytesMax()).isEqualTo(64 << 20);
+    }
+
+    @Test
     void theDefaultsAreThoseOfTheDocument() {
         assertThat(DEFAULTS)
                 .isEqualTo(new StoreOptions(
                         4 << 10,
                         8 << 20,
                         8 << 20,
-                        64 << 20,
+                        0,
                         32 << 20,
                         32 << 20,
                         100_000,

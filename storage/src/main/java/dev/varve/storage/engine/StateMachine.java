@@ -198,7 +198,7 @@ public final class StateMachine implements Closeable {
                     directory.path(),
                     found.storeId(),
                     directory.manifest()::nextFileId,
-                    options.segmentBytes(),
+                    log.space()::valueSegmentBytes,
                     options.codec(),
                     segments,
                     seat.disk().valueBuffers(),

@@ -6,7 +6,8 @@ import dev.varve.storage.format.Codec;
 /**
  * Sizes of a {@link StateMachine}.
  *
- * @param segmentBytes size of a log segment
+ * @param segmentBytes largest usual size of a segment
+ * @param segmentBytesMax size up to which segments grow in a very large store
  * @param memtableBytes size at which a memtable is flushed
  * @param checkpointBytes bytes of log without a table at which the memtable is flushed
  * @param checkpointRecords changes without a table at which the memtable is flushed
@@ -18,6 +19,7 @@ import dev.varve.storage.format.Codec;
  */
 public record StateOptions(
         int segmentBytes,
+        int segmentBytesMax,
         int memtableBytes,
         long checkpointBytes,
         int checkpointRecords,
@@ -25,4 +27,29 @@ public record StateOptions(
         Codec codec,
         long cacheBytes,
         long snapshotAgeNanos,
-        long changeBytes) {}
+        long changeBytes) {
+
+    /** Creates options whose segments do not grow beyond {@code segmentBytes}. */
+    public StateOptions(
+            int segmentBytes,
+            int memtableBytes,
+            long checkpointBytes,
+            int checkpointRecords,
+            int inlineValueBytes,
+            Codec codec,
+            long cacheBytes,
+            long snapshotAgeNanos,
+            long changeBytes) {
+        this(
+                segmentBytes,
+                segmentBytes,
+                memtableBytes,
+                checkpointBytes,
+                checkpointRecords,
+                inlineValueBytes,
+                codec,
+                cacheBytes,
+                snapshotAgeNanos,
+                changeBytes);
+    }
+}

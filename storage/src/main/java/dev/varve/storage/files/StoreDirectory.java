@@ -260,6 +260,7 @@ public final class StoreDirectory implements Closeable {
                 state.storeId(),
                 GROUP,
                 options.segmentBytes(),
+                options.segmentBytesMax(),
                 new Registry(),
                 listener,
                 owner == LogOwner.STORE ? options.changeBytes() : 0,

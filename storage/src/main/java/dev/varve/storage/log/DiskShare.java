@@ -10,10 +10,16 @@ import org.jspecify.annotations.Nullable;
  *
  * @param storedBytes size of all segments of the store
  * @param freeBytes free space of the disk
- * @param segmentBytes largest usual size of a segment; a larger one is created only for a larger record
+ * @param segmentBytes largest usual size of a segment. Only a larger record or a very large store gets a larger one
+ * @param collectedBytes size of the largest segment that {@linkplain #collectedBytes(long, long) may need collection}
  * @param division the store's part of a {@link SharedDisk}; null if the store is alone
  */
-record DiskShare(long storedBytes, long freeBytes, int segmentBytes, SharedDisk.@Nullable Division division) {
+record DiskShare(
+        long storedBytes,
+        long freeBytes,
+        int segmentBytes,
+        long collectedBytes,
+        SharedDisk.@Nullable Division division) {
 
     /** Size of the first segments of a new store. */
     static final int FIRST_BYTES = 256 << 10;
@@ -30,12 +36,35 @@ record DiskShare(long storedBytes, long freeBytes, int segmentBytes, SharedDisk.
      */
     private static final int DISK_PARTS = 8;
 
-    /** Creates the share of a store that is alone. */
+    /** A very large store has segments of this fraction (1/512) of its size. */
+    private static final int STORE_PARTS = 512;
+
+    /** Creates the share of a store that is alone, and has segments of usual size. */
     DiskShare(long storedBytes, long freeBytes, int segmentBytes) {
-        this(storedBytes, freeBytes, segmentBytes, null);
+        this(storedBytes, freeBytes, segmentBytes, 0, null);
     }
 
-    /** Returns the largest size of a segment on this disk. */
+    /**
+     * Returns the size of a segment for whose collection a store keeps space, if that exceeds the usual size. It follows
+     * the segments that exist, and not those that the store could have. So an upgrade takes no space from a full disk.
+     * One large record does not count in a small store.
+     *
+     * @param largestBytes size of the store's largest segment
+     */
+    static long collectedBytes(long storedBytes, long largestBytes) {
+        return Math.min(largestBytes, 2 * storedBytes / STORE_PARTS);
+    }
+
+    /**
+     * Returns the size of a segment in a very large store, or 0 if the usual sizes apply. A segment takes at most an
+     * eighth of the remaining space, so segments are back at their usual size long before the disk is full.
+     */
+    int grownBytes(int segmentBytesMax) {
+        long bytes = Math.min(segmentBytesMax, Math.min(storedBytes / STORE_PARTS, part() / DISK_PARTS));
+        return bytes > segmentBytes ? (int) bytes : 0;
+    }
+
+    /** Returns the largest usual size of a segment on this disk. */
     int largest() {
         if (division != null) {
             return division.largestBytes();
@@ -48,7 +77,7 @@ record DiskShare(long storedBytes, long freeBytes, int segmentBytes, SharedDisk.
      * Returns the space that the log leaves for tables and value segments. Without it, no space could ever be freed.
      */
     long workBytes() {
-        return division != null ? division.workBytes() : largest() / 2;
+        return division != null ? division.workBytes() : Math.max(largest(), collectedBytes) / 2;
     }
 
     /** Returns the part of the log that is reserved for deletes: 8 MiB, or a sixteenth of the disk if that is less. */

@@ -86,6 +86,7 @@ public final class Log implements Closeable {
                 config.directory(),
                 config.storeId(),
                 config.segmentBytes(),
+                config.segmentBytesMax(),
                 config.registry(),
                 segments,
                 config.disk(),

@@ -13,7 +13,8 @@ import java.nio.file.Path;
  * @param directory the directory of the segments
  * @param storeId the store to which they belong
  * @param group the Raft group of the log's entries
- * @param segmentBytes size of new segments
+ * @param segmentBytes largest usual size of new segments
+ * @param segmentBytesMax size up to which they grow in a very large store
  * @param registry records the segments
  * @param listener notified of fsyncs
  * @param changeBytes the most log that a single node keeps for those who follow its changes; 0 for none, and for a
@@ -28,6 +29,7 @@ public record LogConfig(
         StoreId storeId,
         int group,
         int segmentBytes,
+        int segmentBytesMax,
         SegmentRegistry registry,
         LogListener listener,
         long changeBytes,
@@ -50,6 +52,7 @@ public record LogConfig(
                 directory,
                 storeId,
                 group,
+                segmentBytes,
                 segmentBytes,
                 registry,
                 listener,

@@ -77,6 +77,11 @@ public final class LogSpace {
         return shared == null ? allocator.segmentBytes() : shared.largestBytes();
     }
 
+    /** Returns the size at which a new value segment is complete. It grows with a very large store. */
+    public int valueSegmentBytes() {
+        return allocator.valueSegmentBytes();
+    }
+
     /** True if there is no space for another segment, or soon will be none for data. Then it is time to free space. */
     public boolean diskFull() {
         return allocator.diskFull() || writer.isNearlyFull();

@@ -8,6 +8,7 @@ import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.io.WriteStalls;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.LongSummaryStatistics;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
@@ -20,6 +21,9 @@ import org.slf4j.LoggerFactory;
  * Keeps one spare segment ready, with allocated blocks. So switching to the next segment does not wait, and appending
  * within a segment never lacks space. A full disk is noticed here, before anything is half written. Then there is no
  * spare until there is space again. The allocator retries once a second, and at once for a writer that finds space.
+ *
+ * <p>A very large store gets larger segments, but only once an earlier one has shown that allocation is quick. So no
+ * writer, and no opening of the store, waits while a gigabyte is filled with zeroes.
  *
  * <p>Thread-safe. Owns one thread.
  */
@@ -44,6 +48,7 @@ final class SegmentAllocator implements AutoCloseable {
     private final Path directory;
     private final SegmentFiles segmentFiles;
     private final int segmentBytes;
+    private final int segmentBytesMax;
     private final SegmentRegistry registry;
     private final SegmentSet segments;
     private final SharedDisk.Seat disk;
@@ -69,6 +74,9 @@ final class SegmentAllocator implements AutoCloseable {
      * lock.
      */
     private long fitsTo = -1;
+
+    /** The store's {@link DiskShare#collectedBytes()} when the last segment was created. */
+    private volatile long collectedBytes;
 
     /** The state of the disk before the last segment was created. */
     private volatile DiskShare space;
@@ -100,7 +108,8 @@ final class SegmentAllocator implements AutoCloseable {
     record Fresh(long id, StoreFile file, int capacity) {}
 
     /**
-     * @param segmentBytes largest usual size of a segment; a larger one is created only for a larger record
+     * @param segmentBytes largest usual size of a segment
+     * @param segmentBytesMax size up to which segments grow in a very large store
      * @param segments the segments of the store
      */
     SegmentAllocator(
@@ -108,6 +117,7 @@ final class SegmentAllocator implements AutoCloseable {
             Path directory,
             StoreId storeId,
             int segmentBytes,
+            int segmentBytesMax,
             SegmentRegistry registry,
             SegmentSet segments,
             SharedDisk.Seat disk,
@@ -118,6 +128,7 @@ final class SegmentAllocator implements AutoCloseable {
         this.directory = directory;
         this.segmentFiles = new SegmentFiles(files, directory, storeId);
         this.segmentBytes = segmentBytes;
+        this.segmentBytesMax = segmentBytesMax;
         this.registry = registry;
         this.segments = segments;
         this.space = new DiskShare(0, UNKNOWN_BYTES, segmentBytes);
@@ -314,6 +325,11 @@ final class SegmentAllocator implements AutoCloseable {
         return segmentBytes;
     }
 
+    /** Returns the size of a new value segment. Does not ask the file system. */
+    int valueSegmentBytes() {
+        return Math.max(segmentBytes, space.grownBytes(segmentBytesMax));
+    }
+
     /** Returns the last division of the disk, or null if the store is alone. */
     SharedDisk.@Nullable Division division() {
         return disk.last();
@@ -358,13 +374,14 @@ final class SegmentAllocator implements AutoCloseable {
 
     private DiskShare share(long storedBytes, long freeBytes) throws IOException {
         if (!disk.isShared()) {
-            return new DiskShare(storedBytes, freeBytes, segmentBytes);
+            return new DiskShare(storedBytes, freeBytes, segmentBytes, collectedBytes, null);
         }
         disk.stores(segments.bytes());
         return new DiskShare(
                 storedBytes,
                 freeBytes,
                 segmentBytes,
+                collectedBytes,
                 disk.divide(freeBytes, files.totalBytes(directory), segmentBytes));
     }
 
@@ -482,7 +499,7 @@ final class SegmentAllocator implements AutoCloseable {
             } finally {
                 lock.unlock();
             }
-            ready = prepare(size);
+            ready = prepare(size, segmentFiles.allocatesQuickly() ? now.grownBytes(segmentBytesMax) : 0);
             unregistered = ready;
         }
         registry.segmentCreated(ready.id());
@@ -492,7 +509,10 @@ final class SegmentAllocator implements AutoCloseable {
 
     /** Asks the file system, and keeps the result as {@link #space}. */
     private DiskShare measure(long stored) throws IOException {
-        disk.stores(segments.bytes()); // Also while the store is alone, since others may join.
+        LongSummaryStatistics sizes = segments.sizes();
+        collectedBytes = DiskShare.collectedBytes(sizes.getSum(), Math.clamp(sizes.getMax(), 0, segmentBytesMax));
+        disk.stores(sizes.getSum()); // Also while the store is alone, since others may join.
+        disk.collects(collectedBytes);
         DiskShare now = share(stored, freeBytes());
         space = now;
         return now;
@@ -503,7 +523,15 @@ final class SegmentAllocator implements AutoCloseable {
         return unregistered != null;
     }
 
-    private Fresh prepare(int bytes) throws IOException {
+    /** Creates a file of the grown size if that is larger and the system grants it. A quota may refuse it. */
+    private Fresh prepare(int bytes, int grownBytes) throws IOException {
+        if (grownBytes > bytes) {
+            try {
+                return segmentFiles.create(registry.nextFileId(), grownBytes);
+            } catch (IoErrors.DiskFullException e) {
+                logger.debug("no space for a segment of {} bytes", grownBytes, e);
+            }
+        }
         try {
             return segmentFiles.create(registry.nextFileId(), bytes);
         } catch (IoErrors.DiskFullException e) {

@@ -20,6 +20,7 @@ final class SegmentFiles {
     private final Path directory;
     private final StoreId storeId;
     private volatile boolean reservesSpace = true;
+    private volatile boolean allocatesQuickly;
 
     SegmentFiles(FileSystem files, Path directory, StoreId storeId) {
         this.files = files;
@@ -32,6 +33,11 @@ final class SegmentFiles {
         return reservesSpace;
     }
 
+    /** True if the last file got its space without being filled with zeroes. False before the first file. */
+    boolean allocatesQuickly() {
+        return allocatesQuickly;
+    }
+
     /**
      * Creates a file with allocated space and a header. File and name are on disk when this returns.
      *
@@ -42,6 +48,7 @@ final class SegmentFiles {
         try {
             file.preallocate(bytes);
             reservesSpace = file.hasBlocks();
+            allocatesQuickly = file.nextData(0) == Long.MAX_VALUE;
             file.write(new FileHeader(FileKind.LOG, storeId, id, bytes).encode(), 0);
             file.sync();
             files.syncDirectory(directory);

@@ -11,6 +11,7 @@ import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -125,15 +126,17 @@ public final class SegmentSet implements Closeable {
     }
 
     /** Returns the disk space of all segments. */
-    public synchronized long bytes() {
-        long bytes = 0;
-        for (int i = 0; i < size; i++) {
-            Segment segment = byNumber[i];
-            if (segment != null) {
-                bytes += segment.isLog() ? segment.capacity() : segment.end();
-            }
+    public long bytes() {
+        return sizes().getSum();
+    }
+
+    /** Returns statistics of the disk space of each segment. */
+    LongSummaryStatistics sizes() {
+        LongSummaryStatistics sizes = new LongSummaryStatistics();
+        for (Segment segment : byId.values()) { // A seal frees the rest of a segment, however early it comes.
+            sizes.accept(segment.isLog() && !segment.sealed() ? segment.capacity() : segment.end());
         }
-        return bytes;
+        return sizes;
     }
 
     /** Returns the segments of the log, in its order. */

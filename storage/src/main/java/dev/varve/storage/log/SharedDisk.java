@@ -91,6 +91,7 @@ public final class SharedDisk {
 
         private LongSupplier allocatedBytes = () -> 0;
         private long storedBytes;
+        private long collectedBytes;
 
         /** The store's size when the disk last had common space; negative until the store is measured. */
         private long usedBeforeBytes = -1;
@@ -140,6 +141,13 @@ public final class SharedDisk {
             synchronized (SharedDisk.this) {
                 storedBytes = bytes;
                 usedBeforeBytes = usedBeforeBytes < 0 || !shared ? usedBytes() : usedBeforeBytes;
+            }
+        }
+
+        /** Reports the store's {@link DiskShare#collectedBytes()}. */
+        void collects(long bytes) {
+            synchronized (SharedDisk.this) {
+                collectedBytes = bytes;
             }
         }
 
@@ -194,16 +202,18 @@ public final class SharedDisk {
 
     private synchronized Division divide(@Nullable Seat own, long freeBytes, long totalBytes, int segmentBytes) {
         long diskBytes = freeBytes;
+        long collectedBytes = 0;
         boolean hasRoot = false;
         for (Seat seat : seats) {
             diskBytes += seat.storedBytes;
+            collectedBytes = Math.max(collectedBytes, seat.collectedBytes);
             hasRoot |= seat.root;
         }
         if (totalBytes > 0) { // The sum has linked files several times.
             diskBytes = Math.min(diskBytes, totalBytes);
         }
         int stores = seats.size() + (hasRoot ? 0 : 1); // The root is closed while it is being replaced.
-        DiskShare whole = new DiskShare(0, diskBytes, segmentBytes);
+        DiskShare whole = new DiskShare(0, diskBytes, segmentBytes, collectedBytes, null);
         DiskShare part = new DiskShare(0, diskBytes / stores, segmentBytes);
         long deleteBytes = part.deleteBytes();
         long rootBytes = Math.min(ROOT_BYTES_MAX, diskBytes / RESERVE_PARTS);

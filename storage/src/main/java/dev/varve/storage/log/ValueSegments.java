@@ -11,6 +11,7 @@ import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +30,7 @@ public final class ValueSegments {
     private final Path directory;
     private final StoreId storeId;
     private final LongSupplier ids;
-    private final int segmentBytes;
+    private final IntSupplier segmentBytes;
     private final Codec codec;
     private final SegmentSet segments;
     private final BufferPool buffers;
@@ -49,7 +50,7 @@ public final class ValueSegments {
                 directory,
                 storeId,
                 ids,
-                segmentBytes,
+                () -> segmentBytes,
                 codec,
                 segments,
                 new BufferPool(BUFFER_BYTES),
@@ -58,7 +59,7 @@ public final class ValueSegments {
 
     /**
      * @param ids returns the id of a new file
-     * @param segmentBytes size at which a segment is complete
+     * @param segmentBytes returns the size at which a new segment is complete
      * @param codec compresses uncompressed values
      * @param segments receives the segments
      * @param buffers lends the write buffers
@@ -69,7 +70,7 @@ public final class ValueSegments {
             Path directory,
             StoreId storeId,
             LongSupplier ids,
-            int segmentBytes,
+            IntSupplier segmentBytes,
             Codec codec,
             SegmentSet segments,
             BufferPool buffers,
@@ -110,12 +111,12 @@ public final class ValueSegments {
 
     /** Starts a run of new segments. */
     public ValueRunWriter newRun() {
-        return new ValueRunWriter(this, segmentBytes, false);
+        return new ValueRunWriter(this, segmentBytes.getAsInt(), false);
     }
 
     /** Like {@link #newRun}, for values that are {@linkplain Codec#compressThoroughly compressed thoroughly}. */
     public ValueRunWriter newThoroughRun() {
-        return new ValueRunWriter(this, segmentBytes, true);
+        return new ValueRunWriter(this, segmentBytes.getAsInt(), true);
     }
 
     /** Removes a segment, which the manifest does not name and nothing reads, and deletes its file. */

@@ -42,6 +42,14 @@ class SharedDiskTest {
     }
 
     @Test
+    void theNodeKeepsSpaceToCollectTheLargestSegmentOfAnyStore() {
+        shards.getLast().collects(200 * MIB);
+        root.collects(100 * MIB);
+
+        assertThat(divide(shard, RESERVED_BYTES + 400 * MIB).workBytes()).isEqualTo(100 * MIB);
+    }
+
+    @Test
     void aReserveThatIsAllocatedIsNotClaimedAgain() {
         shard.watch(() -> 0, () -> 6 * MIB);
 
