@@ -2,6 +2,7 @@ package dev.varve.storage.engine;
 
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.index.CacheMemory;
+import dev.varve.storage.index.DeletedStretches;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.ReadThreads;
@@ -35,6 +36,11 @@ public final class NodeResources {
 
     /** The limit for the filters of tables is the memory budget divided by this number. */
     private static final int FILTERS_DIVISOR = 4;
+
+    /** All stores together may use the heap divided by this number to remember deleted keys. */
+    private static final int STRETCHES_DIVISOR = 32;
+
+    private static final long STRETCHES_BYTES_MAX = 16 << 20;
 
     /** The heap that a node must have for each replica of a shard. */
     public static final long HEAP_BYTES_OF_A_REPLICA = 12 << 20;
@@ -97,6 +103,12 @@ public final class NodeResources {
     /** True while the store of a shard is open. */
     public boolean isShared() {
         return shardStores > 0;
+    }
+
+    /** Returns a store's even share of the memory for stretches of deleted keys. */
+    DeletedStretches.Memory stretchMemory() {
+        long bytes = Math.min(environment.heapBytes() / STRETCHES_DIVISOR, STRETCHES_BYTES_MAX);
+        return new DeletedStretches.Memory(environment.allocator(), () -> bytes / (shardStores + 1));
     }
 
     /** Returns the free space of the disk that no store reserves. Asks the file system. */

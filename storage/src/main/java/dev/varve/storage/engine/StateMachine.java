@@ -134,7 +134,8 @@ public final class StateMachine implements Closeable {
         Function<TableInfo, TableReader> tables = info -> new TableReader(
                 environment.files(), directory.path(), found.storeId(), info, segments, cache, keys.store());
         List<TableReader> known = found.tables().stream().map(tables).toList();
-        this.versions = new VersionSet(options.memtableBytes(), Levels.of(known, found.levels()), node::isShared);
+        this.versions = new VersionSet(
+                options.memtableBytes(), Levels.of(known, found.levels()), node::isShared, node.stretchMemory());
         SnapshotRegistry snapshots = new SnapshotRegistry(environment.ticker(), options.snapshotAgeNanos());
         ValueReader values = new ValueReader(segments);
         this.visible = new VisibleState(versions, snapshots, values, keys, seat.readThreads());

@@ -326,9 +326,10 @@ final class VisibleState implements Closeable {
                 rangeLengths);
     }
 
-    /** Wakes the threads that wait for a write. */
+    /** Wakes the threads that wait for a write, and releases the memory of cursors. */
     @Override
     public void close() throws IOException {
+        versions.deletedStretches().close();
         wake();
     }
 }

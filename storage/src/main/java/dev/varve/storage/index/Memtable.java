@@ -54,7 +54,6 @@ public final class Memtable {
     private final Nodes nodes;
     private final KeyDigests digests;
     private final SkipList list;
-    private final DeletedStretches deletedStretches;
     private final MemtableDeadlines deadlines;
     private final MemtableRanges ranges;
 
@@ -110,7 +109,6 @@ public final class Memtable {
         this.nodes = new Nodes(memory);
         this.digests = digests;
         this.list = new SkipList(nodes, digests);
-        this.deletedStretches = new DeletedStretches(this, nodes);
         this.deadlines = new MemtableDeadlines(this, nodes);
         this.ranges = new MemtableRanges(this, nodes, memory.byteSize());
         this.buckets = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / BUCKET_BYTES))];
@@ -347,11 +345,6 @@ public final class Memtable {
     /** The indexed deadlines of the entries. */
     public DeadlineSource deadlines() {
         return deadlines;
-    }
-
-    /** The deleted keys that cursors have passed while this memtable was the active one. */
-    public DeletedStretches deletedStretches() {
-        return deletedStretches;
     }
 
     /** Notes that a cursor had to pass many deleted entries, which a flush could replace by a range tombstone. */

@@ -8,7 +8,10 @@ public enum Purpose {
     REQUEST,
     /** The large requests of other nodes, until they are answered. They wait for a moment at most. */
     PEER,
-    /** Connections, their input, and the keys that commands across shards lock. Requests and work get so much less. */
+    /**
+     * Connections, their input, the keys that commands across shards lock, and the deleted keys that cursors remember.
+     * Requests and work get that much less.
+     */
     OBJECT,
     /** What a read, a write or a script needs while it runs. It may use all that requests leave. */
     WORK,

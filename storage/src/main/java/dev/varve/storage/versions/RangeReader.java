@@ -432,7 +432,10 @@ public final class RangeReader implements Closeable {
 
     /** Reports the deleted keys up to a key. Returns the border to which the cursor may skip, or null. */
     private byte @Nullable [] skip(Version version, byte[] key) {
-        byte[] border = version.active().deletedStretches().skip(reported, key, ascending, revision, ++reports, guard);
+        DeletedStretches known = versions.deletedStretches();
+        byte[] border = known.belongTo(version.active())
+                ? known.skip(reported, key, ascending, revision, ++reports, guard)
+                : null;
         reported = key;
         reportsEarly = border != null;
         deletedInARow = 0;

@@ -1,9 +1,11 @@
 package dev.varve.storage.versions;
 
+import dev.varve.storage.index.DeletedStretches;
 import dev.varve.storage.index.Memtable;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.LazyMemory;
 import dev.varve.storage.io.ObjectPool;
+import dev.varve.storage.memory.Allocator;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -29,6 +31,7 @@ public final class VersionSet {
 
     private final int memtableBytes;
     private final BooleanSupplier shared;
+    private final DeletedStretches.Memory stretchMemory;
 
     /** Superseded versions that may be in use, oldest first. Guarded by this. */
     private final Deque<Superseded> superseded = new ArrayDeque<>();
@@ -52,6 +55,7 @@ public final class VersionSet {
     private final ObjectPool<RangeWalk> walks = new ObjectPool<>(() -> RangeWalk.NONE);
 
     private volatile Version current;
+    private volatile DeletedStretches deletedStretches;
     private volatile boolean opensRowTables;
 
     /**
@@ -93,14 +97,20 @@ public final class VersionSet {
 
     /** Creates the versions of a store that is alone. */
     public VersionSet(int memtableBytes, Levels tables) {
-        this(memtableBytes, tables, () -> false);
+        this(
+                memtableBytes,
+                tables,
+                () -> false,
+                new DeletedStretches.Memory(Allocator.unlimited(), () -> memtableBytes));
     }
 
     /** @param shared returns true while other stores share the memory. Then a flushed memtable keeps no pages */
-    public VersionSet(int memtableBytes, Levels tables, BooleanSupplier shared) {
+    public VersionSet(int memtableBytes, Levels tables, BooleanSupplier shared, DeletedStretches.Memory stretchMemory) {
+        this.stretchMemory = stretchMemory;
         this.shared = shared;
         this.memtableBytes = memtableBytes;
         this.current = new Version(new Memtable(newMemory(memtableBytes), tables.usualDigests()), List.of(), tables);
+        this.deletedStretches = new DeletedStretches(current.active(), stretchMemory);
     }
 
     /** The current version, without adding a user. For the thread that changes it. */
@@ -111,6 +121,11 @@ public final class VersionSet {
     /** The tables of the current version. */
     public Levels tables() {
         return current.tables();
+    }
+
+    /** The deleted keys that cursors have passed since the active memtable was created. Closed with the store. */
+    public DeletedStretches deletedStretches() {
+        return deletedStretches;
     }
 
     /** Adds a user to the current version, who must {@link #release} it. */
@@ -151,6 +166,8 @@ public final class VersionSet {
                     frozen.add(new Version.Frozen(old.active(), through));
                     frozen.addAll(old.frozen());
                     Memtable next = old.active().successor(newMemory(Math.max(memtableBytes, entryBytes)));
+                    deletedStretches.close();
+                    deletedStretches = new DeletedStretches(next, stretchMemory);
                     return new Version(next, frozen, old.tables());
                 },
                 null,
