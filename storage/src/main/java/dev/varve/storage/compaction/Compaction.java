@@ -12,7 +12,7 @@ import java.util.stream.Stream;
  *     they are moved
  * @param lower the tables of the next level that overlap them, by key
  * @param target the level of the result
- * @param joins whether the upper tables are merged with each other although they could be moved
+ * @param joins whether the upper tables are merged although they could be moved, or stay where they are
  */
 public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower, int target, boolean joins) {
 
@@ -41,9 +41,14 @@ public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower
         return new Compaction(level, List.copyOf(tables), List.of(), level + 1, true);
     }
 
-    /** True if a table is rewritten in its own level. */
+    /** Creates a merge of one table into its own level, which is not level 0. It drops tombstones like any merge. */
+    static Compaction inPlace(int level, TableInfo table) {
+        return new Compaction(level, List.of(table), List.of(), level, true);
+    }
+
+    /** True if garbage collection rewrites a table in its own level. */
     public boolean isRewriting() {
-        return target == level && level > 0;
+        return target == level && level > 0 && !joins;
     }
 
     /** True if tables of level 0 are merged into one table of level 0. */

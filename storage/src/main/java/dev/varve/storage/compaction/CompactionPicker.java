@@ -350,7 +350,7 @@ public final class CompactionPicker {
         return candidate.inputs().anyMatch(table -> held.contains(table.id())) ? null : candidate;
     }
 
-    private static Compaction compaction(int level, List<TableInfo> upper, List<List<TableInfo>> levels) {
+    static Compaction compaction(int level, List<TableInfo> upper, List<List<TableInfo>> levels) {
         byte[] smallest = upper.getFirst().smallestKey();
         byte[] largest = upper.getFirst().largestKey();
         for (TableInfo table : upper) {

@@ -92,6 +92,11 @@ public final class LevelCursor implements IndexCursor {
         end = beyond;
     }
 
+    /** The id of the table that has the current entry. */
+    public long tableId() {
+        return tables.get(at).info().id();
+    }
+
     private IndexCursor current() {
         if (current == null) {
             throw new IllegalStateException("the cursor has no entry");

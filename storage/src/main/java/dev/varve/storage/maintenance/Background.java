@@ -116,6 +116,7 @@ public final class Background implements AutoCloseable {
                 readers,
                 () -> {
                     compactor.repeatWake();
+                    compactor.wakeForCursors();
                     versions.deletedStretches().giveWay();
                     idle.run();
                     survey.look();

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
  * Merges tables in the background, several merges at once. Owns its threads.
  *
  * <ul>
- * <li>Due merges come first. While nobody writes, level 0 is merged before it is due.
+ * <li>Due merges come first, then those that spare cursors many tombstones. While nobody writes, level 0 is merged before it is due.
  * <li>When nothing else is due, tables are rewritten to free space, on all threads. If disk space is scarce, this comes
  * first, one table at a time. In a quiet store they are also rewritten to compress and order the cold log.
  * <li>A failed merge changes nothing. It is retried after a pause, which grows with each failure, or when
@@ -192,6 +192,13 @@ public final class Compactor implements AutoCloseable {
     private void wake() {
         wakeDue = true;
         repeatWake();
+    }
+
+    /** Wakes the threads if cursors may have made a merge due. To be called about once a second. */
+    void wakeForCursors() {
+        if (versions.passedTombstones().takeGrowth()) {
+            wake();
+        }
     }
 
     /** Wakes the threads if an earlier attempt has found the lock taken. To be called about once a second. */
@@ -459,6 +466,9 @@ public final class Compactor implements AutoCloseable {
         }
         if (due == null) {
             due = picker.pickAround(tables, held(), leftAlone());
+        }
+        if (due == null) {
+            due = versions.passedTombstones().pick(tables, held());
         }
         if (due == null && (idleness.isThere() || asked > 0)) {
             due = picker.pickWhenIdle(tables, held());

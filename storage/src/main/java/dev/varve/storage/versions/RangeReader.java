@@ -6,7 +6,6 @@ import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
-import dev.varve.storage.index.Memtable;
 import dev.varve.storage.io.ScanGuard;
 import java.io.Closeable;
 import java.io.IOException;
@@ -46,6 +45,9 @@ public final class RangeReader implements Closeable {
 
     /** A reader that passes so many deleted rows, or a run of so many keys, in the active memtable asks for a flush. */
     private static final int UNFLUSHED_DELETES_MAX = 4096;
+
+    /** One of this many tombstones in tables is reported, and stands for all. A prime, so that tables take turns. */
+    private static final int SAMPLE_DELETES = 31;
 
     /** After so many deleted keys in a row, a reader may ask whether they belong to a known stretch. */
     private static final int EARLY_REPORT_KEYS = 2;
@@ -98,6 +100,9 @@ public final class RangeReader implements Closeable {
 
     /** The deletes in the active memtable that count toward {@link #UNFLUSHED_DELETES_MAX}. */
     private int unflushedDeletes;
+
+    /** The number of tombstones that the reader has passed in tables. */
+    private long tableDeletes;
 
     /** The number of deleted keys since the last key that exists, or since the last report of them. */
     private int deletedInARow;
@@ -412,7 +417,7 @@ public final class RangeReader implements Closeable {
                 return true;
             }
             remember(key, length);
-            bytes += take(key, length, entry, all.activeSource());
+            bytes += take(version, key, length, entry, all.source());
         }
         return false;
     }
@@ -465,12 +470,12 @@ public final class RangeReader implements Closeable {
                 return true;
             }
             IndexEntry newest = null;
-            Memtable unflushed = null;
+            long source = VersionCursor.IN_FROZEN;
             while (found && Arrays.equals(key, 0, key.length, cursor.keyBytes(), 0, cursor.keyLength())) {
                 guard.spend(1);
                 if (cursor.revision() <= revision) {
                     newest = cursor.entry();
-                    unflushed = all.activeSource();
+                    source = all.source();
                 }
                 found = cursor.previous();
             }
@@ -480,7 +485,7 @@ public final class RangeReader implements Closeable {
                     end = successor(key);
                     return true;
                 }
-                bytes += take(key, key.length, newest, unflushed);
+                bytes += take(version, key, key.length, newest, source);
             }
             byte[] border = isReportDue() ? skip(version, key) : null;
             if (border != null) {
@@ -507,16 +512,14 @@ public final class RangeReader implements Closeable {
     /**
      * Adds an entry to the chunk, unless it is deleted or has expired. Returns the size of key and value.
      *
-     * @param unflushed the active memtable if the entry is in it, else null
+     * @param source see {@link VersionCursor#source}
      */
-    private int take(byte[] key, int length, IndexEntry entry, @Nullable Memtable unflushed) throws IOException {
+    private int take(Version version, byte[] key, int length, IndexEntry entry, long source) throws IOException {
         passed++;
         if (entry.isTombstone() || (ranges != null && ranges.covering(key, length) > entry.revision())) {
             if (key[0] != Frames.SYSTEM) {
                 deletedInARow++;
-                if (unflushed != null && ++unflushedDeletes == UNFLUSHED_DELETES_MAX) {
-                    unflushed.markSlow();
-                }
+                countDelete(version, entry, source);
             }
             return hide(key, length);
         }
@@ -534,6 +537,17 @@ public final class RangeReader implements Closeable {
         }
         chunk.add(item);
         return length + entry.valueLength();
+    }
+
+    /** Counts a deleted key toward the flush or the merge that would spare later readers from passing it. */
+    private void countDelete(Version version, IndexEntry entry, long source) {
+        if (source == VersionCursor.IN_ACTIVE) {
+            if (++unflushedDeletes == UNFLUSHED_DELETES_MAX) {
+                version.active().markSlow();
+            }
+        } else if (source != VersionCursor.IN_FROZEN && entry.isTombstone() && ++tableDeletes % SAMPLE_DELETES == 0) {
+            versions.passedTombstones().add(source, SAMPLE_DELETES);
+        }
     }
 
     /** Counts a key that the reader does not show. Returns 0, like {@link #take} for such a key. */

@@ -2,7 +2,6 @@ package dev.varve.storage.versions;
 
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.LevelCursor;
-import dev.varve.storage.index.Memtable;
 import dev.varve.storage.index.MergingCursor;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.ScanGuard;
@@ -20,7 +19,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class VersionCursor implements ScanGuard {
 
-    private final Memtable active;
+    /** The {@link #source} of an entry in the active memtable. */
+    static final long IN_ACTIVE = -1;
+
+    /** The {@link #source} of an entry in a frozen memtable. */
+    static final long IN_FROZEN = -2;
+
+    private final int memtables;
     private final List<LevelCursor> runs;
     private final IndexCursor entries;
     private long revision;
@@ -29,10 +34,10 @@ final class VersionCursor implements ScanGuard {
 
     /** @param opener returns what creates the cursors over tables, with the given guard */
     VersionCursor(Version version, Function<ScanGuard, LevelCursor.Opener> opener) {
-        this.active = version.active();
+        this.memtables = 1 + version.frozen().size();
         this.runs = version.tables().cursors(opener.apply(this));
         List<IndexCursor> sources = new ArrayList<>();
-        sources.add(active.cursor(() -> revision));
+        sources.add(version.active().cursor(() -> revision));
         version.frozen().forEach(frozen -> sources.add(frozen.memtable().cursor(() -> revision)));
         sources.addAll(runs);
         this.entries = sources.size() == 1 ? sources.getFirst() : new MergingCursor(sources);
@@ -91,10 +96,13 @@ final class VersionCursor implements ScanGuard {
         return ascending ? entries.seek(start) : entries.seekBefore(end);
     }
 
-    /** The active memtable if the current entry is in it, else null. */
-    @Nullable
-    Memtable activeSource() {
-        return entries instanceof MergingCursor merged && merged.source() != 0 ? null : active;
+    /** The id of the table that has the current entry; else {@link #IN_ACTIVE} or {@link #IN_FROZEN}. */
+    long source() {
+        int index = entries instanceof MergingCursor merged ? merged.source() : 0;
+        if (index < memtables) {
+            return index == 0 ? IN_ACTIVE : IN_FROZEN;
+        }
+        return runs.get(index - memtables).tableId();
     }
 
     /** The entries. After {@link #seek} this cursor may only move in the direction of that call. */

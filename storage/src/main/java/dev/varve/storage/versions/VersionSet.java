@@ -1,5 +1,6 @@
 package dev.varve.storage.versions;
 
+import dev.varve.storage.compaction.PassedTombstones;
 import dev.varve.storage.index.DeletedStretches;
 import dev.varve.storage.index.Memtable;
 import dev.varve.storage.index.TableReader;
@@ -32,6 +33,7 @@ public final class VersionSet {
     private final int memtableBytes;
     private final BooleanSupplier shared;
     private final DeletedStretches.Memory stretchMemory;
+    private final PassedTombstones passedTombstones = new PassedTombstones();
 
     /** Superseded versions that may be in use, oldest first. Guarded by this. */
     private final Deque<Superseded> superseded = new ArrayDeque<>();
@@ -126,6 +128,11 @@ public final class VersionSet {
     /** The deleted keys that cursors have passed since the active memtable was created. Closed with the store. */
     public DeletedStretches deletedStretches() {
         return deletedStretches;
+    }
+
+    /** The tombstones that cursors have passed in tables. */
+    public PassedTombstones passedTombstones() {
+        return passedTombstones;
     }
 
     /** Adds a user to the current version, who must {@link #release} it. */
