@@ -8,6 +8,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.io.FileCache;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.manifest.ManifestState;
@@ -46,6 +47,12 @@ public final class CheckedStore implements AutoCloseable {
     /** Opens the store of a simulated machine. */
     public static CheckedStore open(SimulatedEnvironment machine, StoreOptions options) {
         return new CheckedStore(machine, Store.open(DIRECTORY, options, machine.environment()));
+    }
+
+    /** Like the other method, with a given limit of open files. */
+    public static CheckedStore open(SimulatedEnvironment machine, StoreOptions options, FileCache fileCache) {
+        return new CheckedStore(
+                machine, Store.open(DIRECTORY, options, machine.environment().with(fileCache)));
     }
 
     /** Returns the store. */

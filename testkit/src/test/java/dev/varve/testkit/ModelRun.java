@@ -13,6 +13,7 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.io.FileCache;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
@@ -81,7 +82,8 @@ final class ModelRun {
     private CheckedStore open() {
         StoreOptions options = adjust.apply(generator.options());
         machine.files().setResidentReads(random.nextBoolean());
-        return CheckedStore.open(machine, options);
+        // After every other start, most reads have to reopen their file.
+        return CheckedStore.open(machine, options, machine.seed() % 2 == 0 ? new FileCache(2) : new FileCache());
     }
 
     private Store store() {

@@ -33,7 +33,8 @@ public final class SavedStore implements Closeable {
             throws IOException {
         OverlayFiles overlay = new OverlayFiles(machine, copy, scratch);
         try {
-            Environment above = new Environment(overlay, machine.ticker(), machine.wallClock(), machine.random());
+            Environment above = new Environment(overlay, machine.ticker(), machine.wallClock(), machine.random())
+                    .with(machine.fileCache());
             StoreDirectory directory = StoreDirectory.open(above, copy, () -> {
                 throw new IOException("it has no manifest");
             });

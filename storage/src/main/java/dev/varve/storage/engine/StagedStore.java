@@ -71,7 +71,8 @@ public final class StagedStore implements Closeable {
         InstantSource clock = InstantSource.fixed(Instant.EPOCH.plus(timeMicros, ChronoUnit.MICROS));
         Environment environment = new Environment(
                         machine.files(), machine.ticker(), clock, machine.random(), machine.heapBytes())
-                .with(machine.allocator());
+                .with(machine.allocator())
+                .with(machine.fileCache());
         StoreDirectory directory = StoreDirectory.open(environment, directories.newCopy(shard), null);
         return new StagedStore(directories, shard, StoreRestore.open(directory, SIZES), null);
     }

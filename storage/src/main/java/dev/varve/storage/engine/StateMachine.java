@@ -127,7 +127,7 @@ public final class StateMachine implements Closeable {
         this.owner = owner;
         ManifestState found = directory.manifest().state();
         Environment environment = directory.environment();
-        SegmentSet segments = new SegmentSet(environment.allocator());
+        SegmentSet segments = new SegmentSet(environment.allocator(), environment.fileCache());
         this.keys = seat.keys();
         NodeResources node = seat.node();
         BlockCache cache = keys.blocks();

@@ -1,7 +1,10 @@
 package dev.varve.storage.format;
 
+import dev.varve.storage.io.FileCache;
+import dev.varve.storage.io.IoErrors;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
+import java.nio.file.NoSuchFileException;
 import org.jspecify.annotations.Nullable;
 
 /** A file is damaged: it holds bytes that Varve cannot have written, or the device cannot read it. */
@@ -36,10 +39,33 @@ public final class CorruptionException extends IOException {
      *     closed
      */
     public static IOException unreadable(String file, long offset, IOException cause) {
-        if (cause instanceof CorruptionException || cause instanceof ClosedChannelException) {
+        if (cause instanceof CorruptionException
+                || cause instanceof ClosedChannelException
+                || cause instanceof IoErrors.NotOpenedException) {
             return cause;
         }
         return new CorruptionException(file, offset, "it cannot be read: " + cause.getMessage(), cause);
+    }
+
+    /**
+     * Returns an opener for a file that is opened in the middle of a read. It reports a missing file as damage, and any
+     * other failure so that {@link #unreadable} does not take it for damage.
+     */
+    public static FileCache.Opener reporting(FileName name, FileCache.Opener opener) {
+        return () -> {
+            try {
+                return opener.open();
+            } catch (NoSuchFileException e) {
+                throw missing(name);
+            } catch (IOException e) {
+                throw new IoErrors.NotOpenedException(e);
+            }
+        };
+    }
+
+    /** Returns the damage of a file that the store needs, and that does not exist. */
+    public static CorruptionException missing(FileName name) {
+        return new CorruptionException(name.toString(), 0, "the file is missing");
     }
 
     /** True if the device could not read the bytes. A later attempt may succeed. */

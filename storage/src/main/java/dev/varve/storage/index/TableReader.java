@@ -9,6 +9,7 @@ import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.TableFooter;
 import dev.varve.storage.format.UnsupportedVersionException;
+import dev.varve.storage.io.FileCache;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.io.StoreFile;
@@ -47,6 +48,7 @@ public final class TableReader implements Closeable {
     private static final int DICTIONARY_ENTRY_BYTES = 16;
 
     private final FileSystem files;
+    private final FileCache fileCache;
     private final Path path;
     private final FileName name;
     private final StoreId storeId;
@@ -88,7 +90,7 @@ public final class TableReader implements Closeable {
             BlockCache cache,
             long store) {
         Path path = directory.resolve(new FileName(FileKind.TABLE, info.id()).toString());
-        this(files, path, storeId, info, id -> numberIn(segments, id), cache, store);
+        this(files, segments.fileCache(), path, storeId, info, id -> numberIn(segments, id), cache, store);
     }
 
     /**
@@ -103,11 +105,12 @@ public final class TableReader implements Closeable {
             TableInfo info,
             LongToIntFunction segmentNumbers,
             BlockCache cache) {
-        return new TableReader(files, copy, storeId, info, segmentNumbers, cache, 0);
+        return new TableReader(files, new FileCache(), copy, storeId, info, segmentNumbers, cache, 0);
     }
 
     private TableReader(
             FileSystem files,
+            FileCache fileCache,
             Path path,
             StoreId storeId,
             TableInfo info,
@@ -115,6 +118,7 @@ public final class TableReader implements Closeable {
             BlockCache cache,
             long store) {
         this.files = files;
+        this.fileCache = fileCache;
         this.name = new FileName(FileKind.TABLE, info.id());
         this.path = path;
         this.storeId = storeId;
@@ -189,9 +193,10 @@ public final class TableReader implements Closeable {
     private OpenTable read() throws IOException {
         StoreFile file;
         try {
-            file = files.openForRead(path);
+            file = fileCache.adopt(
+                    files.openForRead(path), CorruptionException.reporting(name, () -> files.openForRead(path)));
         } catch (NoSuchFileException e) {
-            throw new CorruptionException(name.toString(), 0, "the file is missing");
+            throw CorruptionException.missing(name);
         }
         try {
             long size = file.size();

@@ -18,6 +18,7 @@ import java.util.random.RandomGenerator;
  * @param heapBytes the memory budget: the part of the heap from which the store and its replica derive their limits
  * @param witness lets tests see the decisions of a replica
  * @param allocator counts the large buffers of the node. Only a server's allocator has a limit
+ * @param fileCache bounds the open tables and segments. The real environments of a process share one
  */
 public record Environment(
         FileSystem files,
@@ -26,7 +27,8 @@ public record Environment(
         RandomGenerator random,
         long heapBytes,
         Witness witness,
-        Allocator allocator) {
+        Allocator allocator,
+        FileCache fileCache) {
 
     /** Creates an environment whose allocator refuses nothing. */
     public Environment(
@@ -36,7 +38,7 @@ public record Environment(
             RandomGenerator random,
             long heapBytes,
             Witness witness) {
-        this(files, ticker, wallClock, random, heapBytes, witness, Allocator.unlimited());
+        this(files, ticker, wallClock, random, heapBytes, witness, Allocator.unlimited(), new FileCache());
     }
 
     /** Creates an environment without a witness. */
@@ -51,17 +53,22 @@ public record Environment(
     }
 
     public Environment witnessedBy(Witness other) {
-        return new Environment(files, ticker, wallClock, random, heapBytes, other, allocator);
+        return new Environment(files, ticker, wallClock, random, heapBytes, other, allocator, fileCache);
     }
 
     /** Returns this environment with another allocator. */
     public Environment with(Allocator other) {
-        return new Environment(files, ticker, wallClock, random, heapBytes, witness, other);
+        return new Environment(files, ticker, wallClock, random, heapBytes, witness, other, fileCache);
     }
 
     /** Returns this environment with another file system. */
     public Environment with(FileSystem other) {
-        return new Environment(other, ticker, wallClock, random, heapBytes, witness, allocator);
+        return new Environment(other, ticker, wallClock, random, heapBytes, witness, allocator, fileCache);
+    }
+
+    /** Returns this environment with another cache of open files. */
+    public Environment with(FileCache other) {
+        return new Environment(files, ticker, wallClock, random, heapBytes, witness, allocator, other);
     }
 
     /** Returns the time of day in microseconds since 1970. */
@@ -73,6 +80,7 @@ public record Environment(
     public static Environment system() {
         RandomGenerator random =
                 () -> new SecureRandom().nextLong(); // Created per draw, since few processes create a store.
-        return new Environment(DiskFileSystem.instance(), Ticker.system(), InstantSource.system(), random);
+        return new Environment(DiskFileSystem.instance(), Ticker.system(), InstantSource.system(), random)
+                .with(FileCache.ofProcess());
     }
 }

@@ -26,6 +26,16 @@ public final class IoErrors {
         }
     }
 
+    /** An existing file cannot be opened, as without a free descriptor. That says nothing about its contents. */
+    public static final class NotOpenedException extends IOException {
+
+        private static final long serialVersionUID = 1L;
+
+        public NotOpenedException(IOException cause) {
+            super(describe(cause), cause);
+        }
+    }
+
     /** True if the error or one of its causes is a lack of disk space or quota. */
     public static boolean isDiskFull(@Nullable Throwable error) {
         for (Throwable t = error; t != null; t = t.getCause()) {

@@ -9,6 +9,9 @@
  * <p>{@link dev.varve.storage.io.PrivateFiles} decides the modes of all new files. An open store reaches its files
  * through {@link dev.varve.storage.io.OwnedFiles}, which checks that its directory has not been moved or replaced.
  *
+ * <p>Tables and segments are {@link dev.varve.storage.io.CachedFile}s, so that a {@link dev.varve.storage.io.FileCache}
+ * bounds their descriptors.
+ *
  * <p>A running store deletes its large files through {@link dev.varve.storage.io.DeletedFiles}, which frees their space
  * in steps.
  *

@@ -89,9 +89,13 @@ final class LogRecovery {
      * @throws CorruptionException if durable data is damaged; then nothing has been changed
      */
     RecoveredLog recover() throws IOException {
-        SegmentOpener opener = new SegmentOpener(config.files(), config.directory(), config.storeId());
-        for (SegmentOpener.Opened opened : opener.log(start.segmentIds())) {
-            segments.add(new SegmentAllocator.Fresh(opened.id(), opened.file(), opened.preallocatedBytes()));
+        SegmentOpener opener =
+                new SegmentOpener(config.files(), config.directory(), config.storeId(), segments.fileCache());
+        for (SegmentOpener.Opened opened : opener.log(start.segmentIds(), start.segmentId())) {
+            Segment segment = segments.add(new SegmentAllocator.Fresh(opened.id(), opened.file(), opened.capacity()));
+            if (opened.isDeferred()) {
+                segment.finish(opened.capacity());
+            }
         }
         firstIndex = start.before().lastIndex() + 1;
         survey.begin(start.before());
@@ -118,7 +122,7 @@ final class LogRecovery {
         End end = read(first);
         List<Segment> unused = unused();
         for (Segment segment : segments.ofLog()) {
-            if (visited.contains(segment.id()) || unused.contains(segment)) {
+            if (segment.sealed() || visited.contains(segment.id()) || unused.contains(segment)) {
                 continue;
             }
             SegmentOpener.reportDamage(segment.file());
@@ -130,6 +134,7 @@ final class LogRecovery {
             doubt.segment().forceAgain(doubt.from());
         }
         Segment active = end.segment();
+        active.keepOpen();
         long cutBytes = 0;
         if (end.torn()) {
             cutBytes = active.file().size() - active.end();

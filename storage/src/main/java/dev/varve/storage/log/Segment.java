@@ -4,6 +4,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.io.CachedFile;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.StoreFile;
 import java.io.Closeable;
@@ -199,11 +200,23 @@ public final class Segment implements Closeable {
 
     /**
      * Once the segment is sealed and on the device, the page cache need not keep its pages: dropping one cannot lose
-     * data.
+     * data. Its descriptor may be closed, too.
      */
     private void settle() {
         if (sealed && durableEnd >= end) {
             file.expectSeldomReads();
+            if (file instanceof CachedFile cached) {
+                synchronized (this) { // Another thread may be in an fsync.
+                    cached.unpin();
+                }
+            }
+        }
+    }
+
+    /** Keeps the file open until the segment is sealed, so that no append fails for lack of a descriptor. */
+    void keepOpen() throws IOException {
+        if (file instanceof CachedFile cached) {
+            cached.pin();
         }
     }
 

@@ -126,7 +126,7 @@ final class SegmentAllocator implements AutoCloseable {
         this.disk = disk;
         this.files = files;
         this.directory = directory;
-        this.segmentFiles = new SegmentFiles(files, directory, storeId);
+        this.segmentFiles = new SegmentFiles(files, directory, storeId, segments.fileCache());
         this.segmentBytes = segmentBytes;
         this.segmentBytesMax = segmentBytesMax;
         this.registry = registry;

@@ -4,6 +4,7 @@ import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
+import dev.varve.storage.io.FileCache;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
@@ -19,10 +20,12 @@ final class SegmentFiles {
     private final FileSystem files;
     private final Path directory;
     private final StoreId storeId;
+    private final SegmentOpener opener;
     private volatile boolean reservesSpace = true;
     private volatile boolean allocatesQuickly;
 
-    SegmentFiles(FileSystem files, Path directory, StoreId storeId) {
+    SegmentFiles(FileSystem files, Path directory, StoreId storeId, FileCache cache) {
+        this.opener = new SegmentOpener(files, directory, storeId, cache);
         this.files = files;
         this.directory = directory;
         this.storeId = storeId;
@@ -44,7 +47,7 @@ final class SegmentFiles {
      * @throws dev.varve.storage.io.IoErrors.DiskFullException if there is no space for it; then no file is left
      */
     SegmentAllocator.Fresh create(long id, int bytes) throws IOException {
-        StoreFile file = files.create(path(id));
+        StoreFile file = opener.create(new FileName(FileKind.LOG, id));
         try {
             file.preallocate(bytes);
             reservesSpace = file.hasBlocks();

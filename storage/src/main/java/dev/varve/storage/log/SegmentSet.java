@@ -1,6 +1,7 @@
 package dev.varve.storage.log;
 
 import dev.varve.storage.format.FileKind;
+import dev.varve.storage.io.FileCache;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
@@ -34,6 +35,7 @@ public final class SegmentSet implements Closeable {
 
     private final Map<Long, Segment> byId = new ConcurrentHashMap<>();
     private final Allocator allocator;
+    private final FileCache fileCache;
     private volatile int size;
 
     /** Creates a set whose readers have unlimited memory. */
@@ -41,9 +43,20 @@ public final class SegmentSet implements Closeable {
         this(Allocator.unlimited());
     }
 
-    /** @param allocator is charged by {@link #awaitMemory} */
+    /** Creates a set that shares the limit of open files with no other store. */
     public SegmentSet(Allocator allocator) {
+        this(allocator, new FileCache());
+    }
+
+    /** @param allocator is charged by {@link #awaitMemory} */
+    public SegmentSet(Allocator allocator, FileCache fileCache) {
         this.allocator = allocator;
+        this.fileCache = fileCache;
+    }
+
+    /** Returns the cache for the files of these segments, and for those of the tables that point to them. */
+    public FileCache fileCache() {
+        return fileCache;
     }
 
     /**

@@ -88,7 +88,7 @@ public final class ValueSegments {
 
     /** Opens the value segments that the manifest names. */
     public void open(List<ValueSegmentInfo> known) throws IOException {
-        List<SegmentOpener.Opened> opened = new SegmentOpener(files, directory, storeId).values(known);
+        List<SegmentOpener.Opened> opened = opener().values(known);
         for (int i = 0; i < known.size(); i++) {
             SegmentOpener.reportDamage(opened.get(i).file());
             segments.addValues(opened.get(i).id(), opened.get(i).file())
@@ -99,7 +99,7 @@ public final class ValueSegments {
     /** Creates a segment. It belongs to the store once the manifest names it. */
     ValueSegmentWriter create(boolean thorough) throws IOException {
         long id = ids.getAsLong();
-        StoreFile file = files.create(path(id));
+        StoreFile file = opener().create(new FileName(FileKind.VALUES, id));
         Segment segment = segments.addValues(id, file);
         try {
             return new ValueSegmentWriter(segment, storeId, codec, thorough, segments.compressedBytesMax(), buffers);
@@ -133,6 +133,10 @@ public final class ValueSegments {
         } catch (IOException e) {
             logger.warn("cannot remove {}, which is no longer needed: {}", path, e.getMessage());
         }
+    }
+
+    private SegmentOpener opener() {
+        return new SegmentOpener(files, directory, storeId, segments.fileCache());
     }
 
     private Path path(long id) {
