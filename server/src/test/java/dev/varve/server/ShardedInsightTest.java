@@ -93,6 +93,10 @@ class ShardedInsightTest {
                     .isBetween(3.0 * (1 << 20), 3.5 * (1 << 20));
             assertThat(history.of(HistorySeries.RETIRED_BYTES).last()).isBetween(1.0 * (1 << 20), 1.5 * (1 << 20));
             assertThat(history.of(HistorySeries.LIVE_BYTES).last()).isBetween(2.0 * (1 << 20), 3.9 * (1 << 20));
+            assertThat(get(cluster, node, "/metrics").lines().filter(line -> line.startsWith("varve_file_bytes ")))
+                    .singleElement()
+                    .satisfies(line -> assertThat(Double.valueOf(line.substring(line.indexOf(' '))))
+                            .isBetween(3.0 * (1 << 20), 3.5 * (1 << 20)));
             assertThat(get(cluster, node, "/metrics").lines().filter(line -> line.startsWith("varve_live_bytes ")))
                     .singleElement()
                     .matches(line -> Double.parseDouble(line.substring(line.indexOf(' '))) < 3.9 * (1 << 20));

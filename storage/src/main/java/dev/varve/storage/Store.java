@@ -8,10 +8,9 @@ import dev.varve.storage.engine.StateOpening;
 import dev.varve.storage.files.Founder;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.log.Segment;
+import dev.varve.storage.log.SegmentSet;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -431,17 +430,25 @@ public class Store implements AutoCloseable {
 
     /** Counters and sizes of the store. */
     public StoreStats stats() {
-        List<Segment> segments = state.log().segments().ofLog();
+        SegmentSet segments = state.log().segments();
         return counters.stats(
                 state.visibleRevision(),
                 writer.pendingSize(),
-                segments.size(),
-                segments.stream().mapToLong(Segment::end).sum(),
+                segments.ofLog().size(),
+                segments.logBytes(),
                 state.sizes(),
                 state.cache(),
                 state.log().recovered().records(),
                 openNanos,
                 state.log().recovered().cutBytes());
+    }
+
+    /** Counters of the log. Unlike {@link #stats}, this never waits for a flush or merge. */
+    public LogStats logStats() {
+        return new LogStats(
+                counters.writes(),
+                writer.pendingSize().bytes(),
+                state.log().segments().logBytes());
     }
 
     /**

@@ -34,6 +34,10 @@ final class StoreCounters implements StateListener {
         gets.increment();
     }
 
+    long writes() {
+        return writes.sum();
+    }
+
     void committed(int newWrites, long newMutations, long newBytes) {
         groups.increment();
         writes.add(newWrites);

@@ -6,6 +6,7 @@ import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.metrics.ProcessUsage;
+import dev.varve.server.metrics.SharedBytes;
 import dev.varve.server.metrics.Totals;
 import dev.varve.server.traffic.GcPauses;
 import dev.varve.storage.Store;
@@ -19,7 +20,6 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,8 +39,7 @@ public final class VitalsReader {
     /** The last sizes of each store, by its shard. */
     private Map<Integer, Sizes> sizes = Map.of();
 
-    /** The bytes that those sizes count more than once. */
-    private Map<HistorySeries, Long> shared = Map.of();
+    private final SharedBytes shared = new SharedBytes();
 
     private record Sizes(StoreStats stats, long keptLogBytes, long nanos) {}
 
@@ -98,31 +97,11 @@ public final class VitalsReader {
                 add(vitals.gauges(), HistorySeries.LAG, Math.max(0, replica.lag()));
             }
         }
-        if (replicas.size() > 1) {
-            shared = now.equals(sizes) ? shared : shared(replicas);
-            shared.forEach((series, bytes) ->
-                    vitals.gauges().computeIfPresent(series, (_, sum) -> Math.max(0, sum - bytes)));
-        }
+        SharedBytes.Sums linked = shared.of(replicas);
+        vitals.gauges().computeIfPresent(HistorySeries.FILE_BYTES, (_, sum) -> Math.max(0, sum - linked.all()));
+        vitals.gauges()
+                .computeIfPresent(HistorySeries.RETIRED_BYTES, (_, sum) -> Math.max(0, sum - linked.ofRetired()));
         sizes = now;
-    }
-
-    /** A file that a serving shard has too does not count as retired, since the deletion of the other frees nothing. */
-    private static Map<HistorySeries, Long> shared(List<Replica> replicas) {
-        LinkedFiles linked = new LinkedFiles(
-                replicas.getFirst().store().state().environment().files());
-        Map<Boolean, List<Replica>> byRetired =
-                replicas.stream().collect(Collectors.partitioningBy(Replica::isRetired));
-        long serving = sharedBytes(linked, byRetired.getOrDefault(false, List.of()));
-        long retired = sharedBytes(linked, byRetired.getOrDefault(true, List.of()));
-        return Map.of(HistorySeries.FILE_BYTES, serving + retired, HistorySeries.RETIRED_BYTES, retired);
-    }
-
-    private static long sharedBytes(LinkedFiles linked, List<Replica> replicas) {
-        long bytes = 0;
-        for (Replica replica : replicas) {
-            bytes += linked.add(replica.store().state().fileSizes());
-        }
-        return bytes;
     }
 
     private Sizes sizes(Store store, long nanos) {

@@ -41,6 +41,9 @@ public final class MetricsPage {
     @GuardedBy("this")
     private final ReplicaSums<ReplicaFigures> sums = new ReplicaSums<>(ReplicaFigures::shard);
 
+    @GuardedBy("this")
+    private final SharedBytes shared = new SharedBytes();
+
     /**
      * The rendered metrics.
      *
@@ -110,7 +113,8 @@ public final class MetricsPage {
     private synchronized List<MetricSnapshot> ofReplicas() {
         List<Replica> replicas = served.replicas();
         sums.set(replicas.stream().map(ReplicaFigures::of).toList());
-        List<MetricSnapshot> metrics = new ArrayList<>(StoreMetrics.collect(sums));
+        List<MetricSnapshot> metrics =
+                new ArrayList<>(StoreMetrics.collect(sums, shared.of(replicas).all()));
         metrics.addAll(ClusterMetrics.collect(served.view(), sums, admin.lastComparison()));
         long bytesInFlight = sums.root().sequencer().bytesInFlight();
         ShardHost host = served.shards();

@@ -15,10 +15,11 @@ final class StoreMetrics {
 
     private StoreMetrics() {}
 
-    static List<MetricSnapshot> collect(ReplicaSums<ReplicaFigures> sums) {
+    /** @param sharedBytes see {@link SharedBytes} */
+    static List<MetricSnapshot> collect(ReplicaSums<ReplicaFigures> sums, long sharedBytes) {
         StoreStats node = sums.root().store();
         boolean ready = sums.all().allMatch(ReplicaFigures::takesWrites);
-        long fileBytes = sums.sum(each -> each.store().fileBytes());
+        long fileBytes = Math.max(0, sums.sum(each -> each.store().fileBytes()) - sharedBytes);
         long liveBytes = sums.sum(each -> each.retired() ? 0 : each.store().liveBytes());
         return List.of(
                 Snapshots.gauge("varve_ready", "1 if the store takes writes, else 0.", ready ? 1L : 0L),

@@ -15,9 +15,9 @@ import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.Health;
+import dev.varve.storage.LogStats;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.StoreStats;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Consumer;
@@ -157,12 +157,12 @@ public final class ClusterAdmin {
     public @Nullable LogStatus logStatus() {
         try {
             List<Store> stores = stores();
-            List<StoreStats> stats = stores.stream().map(Store::stats).toList();
+            List<LogStats> stats = stores.stream().map(Store::logStats).toList();
             return new LogStatus(
                     stores.stream().allMatch(store -> store.health().state() == Health.State.OK),
-                    stats.stream().mapToLong(StoreStats::logBytes).sum(),
-                    stats.stream().mapToLong(StoreStats::writes).sum(),
-                    stats.stream().mapToLong(StoreStats::pendingBytes).sum(),
+                    stats.stream().mapToLong(LogStats::logBytes).sum(),
+                    stats.stream().mapToLong(LogStats::writes).sum(),
+                    stats.stream().mapToLong(LogStats::pendingBytes).sum(),
                     checkpointMicros());
         } catch (StoreException | ServiceException e) {
             return null;

@@ -765,10 +765,10 @@ public final class StateMachine implements Closeable {
         Map<Path, Long> sizes = new HashMap<>();
         BiConsumer<FileName, Long> add =
                 (name, bytes) -> sizes.put(directory.path().resolve(name.toString()), bytes);
-        log().segments().all().forEach(segment -> add.accept(segment.name(), (long) segment.end()));
-        manifestState()
-                .tables()
-                .forEach(table -> add.accept(new FileName(FileKind.TABLE, table.id()), table.sizeBytes()));
+        log().segments().ofLog().forEach(segment -> add.accept(segment.name(), (long) segment.end()));
+        ManifestState state = manifestState();
+        state.values().forEach(values -> add.accept(new FileName(FileKind.VALUES, values.id()), values.sizeBytes()));
+        state.tables().forEach(table -> add.accept(new FileName(FileKind.TABLE, table.id()), table.sizeBytes()));
         return sizes;
     }
 

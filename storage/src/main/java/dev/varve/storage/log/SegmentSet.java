@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +38,12 @@ public final class SegmentSet implements Closeable {
     private final Allocator allocator;
     private final FileCache fileCache;
     private volatile int size;
+
+    /** Null after a segment was added or removed. Written under this. */
+    private volatile @Nullable LogSegments log;
+
+    /** The segments of the log. Only those that were not sealed yet can still grow. */
+    private record LogSegments(List<Segment> all, List<Segment> unsealed, long sealedBytes) {}
 
     /** Creates a set whose readers have unlimited memory. */
     public SegmentSet() {
@@ -103,6 +110,7 @@ public final class SegmentSet implements Closeable {
         byNumber = array;
         byId.put(segment.id(), segment);
         size++;
+        log = null;
         return segment;
     }
 
@@ -154,7 +162,31 @@ public final class SegmentSet implements Closeable {
 
     /** Returns the segments of the log, in its order. */
     public List<Segment> ofLog() {
-        return all().stream().filter(Segment::isLog).toList();
+        return log().all;
+    }
+
+    /** Returns the bytes of the records in the log. */
+    public long logBytes() {
+        LogSegments known = log();
+        return known.sealedBytes
+                + known.unsealed.stream().mapToLong(Segment::end).sum();
+    }
+
+    /** Walks all segments only after one was added, sealed or removed. */
+    private LogSegments log() {
+        LogSegments known = log;
+        return known == null || known.unsealed.stream().anyMatch(Segment::sealed) ? listLog() : known;
+    }
+
+    private synchronized LogSegments listLog() {
+        List<Segment> all = all().stream().filter(Segment::isLog).toList();
+        Map<Boolean, List<Segment>> bySealed = all.stream().collect(Collectors.partitioningBy(Segment::sealed));
+        long sealedBytes = bySealed.getOrDefault(true, List.of()).stream()
+                .mapToLong(Segment::end)
+                .sum();
+        LogSegments listed = new LogSegments(all, bySealed.getOrDefault(false, List.of()), sealedBytes);
+        log = listed;
+        return listed;
     }
 
     /**
@@ -176,6 +208,7 @@ public final class SegmentSet implements Closeable {
         array[segment.number()] = null;
         byNumber = array;
         byId.remove(segment.id());
+        log = null;
     }
 
     /** Closes all segments, even if some fail. Throws the first failure, with the others suppressed. */

@@ -1,6 +1,7 @@
 package dev.varve.storage.maintenance;
 
 import dev.varve.storage.compaction.CompactionPicker;
+import dev.varve.storage.compaction.SpaceUse;
 import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.LogOwner;
 import dev.varve.storage.files.StateListener;
@@ -13,15 +14,14 @@ import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.log.Log;
-import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.log.ValueSegments;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.versions.Damages;
+import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.ValueReader;
 import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
-import java.util.List;
 import java.util.function.Function;
 
 /**
@@ -42,6 +42,8 @@ public final class Background implements AutoCloseable {
     private final Scrubber scrubber;
     private final Repairer repairer;
     private final Flusher flusher;
+    private final Log log;
+    private final FileSums sums = new FileSums();
 
     /**
      * Creates all parts; {@link #start} starts them.
@@ -69,6 +71,7 @@ public final class Background implements AutoCloseable {
             Repairer.Flush flush,
             StateListener listener) {
         Environment environment = directory.environment();
+        this.log = log;
         this.manifest = directory.manifest();
         StoreId storeId = manifest.state().storeId();
         TableMerger merger = new TableMerger(
@@ -157,9 +160,15 @@ public final class Background implements AutoCloseable {
         return flusher;
     }
 
-    /** The value segments that the manifest lists. */
-    List<ValueSegmentInfo> valueSegments() {
-        return manifest.state().values();
+    FileSums.Sums sums(Levels tables) {
+        return sums.of(manifest.state(), tables, log.oldestEntrySegment(), () -> {
+            SpaceUse use = collector.use(tables);
+            return use.fileBytes() - use.liveBytes();
+        });
+    }
+
+    long logBytes() {
+        return log.segments().logBytes();
     }
 
     /** Stops all threads, and waits for them. */

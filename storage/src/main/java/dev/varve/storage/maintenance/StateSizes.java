@@ -1,11 +1,6 @@
 package dev.varve.storage.maintenance;
 
-import dev.varve.storage.compaction.SpaceUse;
-import dev.varve.storage.index.TableReader;
-import dev.varve.storage.log.ValueSegmentInfo;
-import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.Version;
-import java.util.List;
 
 /**
  * Metrics about the memtables, tables and files of a store.
@@ -57,25 +52,21 @@ public record StateSizes(
             memory += frozen.memtable().usedBytes();
             entries += frozen.memtable().keyEntries();
         }
-        long bytes = 0;
-        List<TableReader> tables = version.tables().all();
-        for (TableReader table : tables) {
-            bytes += table.info().sizeBytes();
-            entries += table.info().entries() - table.info().rows();
-        }
+        long logBytes = background.logBytes(); // First, so that a removed segment is never subtracted twice.
+        FileSums.Sums files = background.sums(version.tables());
         return new StateSizes(
                 1 + version.frozen().size(),
                 memory,
-                tables.size(),
-                bytes,
-                entries,
+                files.tables(),
+                files.tableBytes(),
+                entries + files.entries(),
                 background.flusher().flushes(),
                 background.compactor().damagedTables(),
                 pacer.flushNanos(),
                 pacer.mergeNanos(),
                 pacer.spaceNanos(),
                 snapshots,
-                space(version.tables(), background));
+                space(files, logBytes, background.collector()));
     }
 
     /** The size of the log that is kept for recovery and for its readers. */
@@ -83,15 +74,13 @@ public record StateSizes(
         return background.collector().keptLogBytes();
     }
 
-    private static Space space(Levels tables, Background background) {
-        Collector collector = background.collector();
-        List<ValueSegmentInfo> values = background.valueSegments();
-        SpaceUse use = collector.use(tables);
+    private static Space space(FileSums.Sums files, long logBytes, Collector collector) {
+        long fileBytes = logBytes + files.valueBytes() + files.tableBytes();
         return new Space(
-                values.size(),
-                values.stream().mapToLong(ValueSegmentInfo::sizeBytes).sum(),
-                use.fileBytes(),
-                use.liveBytes(),
+                files.valueSegments(),
+                files.valueBytes(),
+                fileBytes,
+                Math.max(0, fileBytes - files.deadBytes()),
                 collector.victimCount(),
                 collector.unreadableCount());
     }

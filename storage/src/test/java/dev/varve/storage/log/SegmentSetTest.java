@@ -55,6 +55,26 @@ class SegmentSetTest {
     }
 
     @Test
+    void theLogIsListedAgainOnlyAfterASegmentWasAddedSealedOrRemoved() {
+        segments.all().forEach(segment -> segment.written(100));
+        List<Segment> listed = segments.ofLog();
+        segments.get(39).written(150);
+        assertThat(segments.logBytes()).isEqualTo(4_050);
+        assertThat(segments.ofLog()).isSameAs(listed);
+
+        Segment first = segments.get(0);
+        first.finish(200);
+        assertThat(segments.logBytes()).isEqualTo(4_150);
+        assertThat(segments.ofLog()).isNotSameAs(listed).isSameAs(segments.ofLog());
+
+        segments.remove(first);
+        assertThat(segments.logBytes()).isEqualTo(3_950);
+        segments.add(new SegmentAllocator.Fresh(200, first.file(), first.capacity()))
+                .written(70);
+        assertThat(segments.logBytes()).isEqualTo(4_020);
+    }
+
+    @Test
     void allAreClosedWhicheverFails(@TempDir Path directory) throws IOException {
         SegmentSet set = new SegmentSet();
         List<StoreFile> files = new ArrayList<>();

@@ -1,4 +1,4 @@
-package dev.varve.server.insight;
+package dev.varve.server.metrics;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package dev.varve.server.insight;
+package dev.varve.server.metrics;
 
 import dev.varve.storage.io.FileSystem;
 import java.io.IOException;
