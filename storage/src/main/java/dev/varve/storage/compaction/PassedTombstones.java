@@ -39,7 +39,7 @@ public final class PassedTombstones {
         return hasGrown.getAndSet(false);
     }
 
-    /** Returns a merge that readers have made due, or null. The parameters are those of {@link CompactionPicker#pick}. */
+    /** Like {@link CompactionPicker#pick}, for the merges that readers have made due. */
     public @Nullable Compaction pick(List<List<TableInfo>> levels, Set<Long> held) {
         if (counts.isEmpty()) {
             return null;

@@ -38,7 +38,8 @@ import org.slf4j.LoggerFactory;
  * Merges tables in the background, several merges at once. Owns its threads.
  *
  * <ul>
- * <li>Due merges come first, then those that spare cursors many tombstones. While nobody writes, level 0 is merged before it is due.
+ * <li>Due merges come first, then those that spare cursors many tombstones. While nobody writes, level 0 is merged
+ * before it is due.
  * <li>When nothing else is due, tables are rewritten to free space, on all threads. If disk space is scarce, this comes
  * first, one table at a time. In a quiet store they are also rewritten to compress and order the cold log.
  * <li>A failed merge changes nothing. It is retried after a pause, which grows with each failure, or when
