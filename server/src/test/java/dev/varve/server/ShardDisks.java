@@ -15,6 +15,9 @@ final class ShardDisks {
     /** A part of the paths whose fsyncs wait, or null. Guarded by this. */
     private @Nullable String held;
 
+    /** Whether merges and garbage collection wait before they create a file. Guarded by this. */
+    private boolean holdsMerges;
+
     Environment environment() {
         Environment system = Environment.system();
         return new Environment(
@@ -27,13 +30,25 @@ final class ShardDisks {
         notifyAll();
     }
 
+    /** Holds up the merges and the garbage collection of all shards. */
+    synchronized void holdMerges() {
+        holdsMerges = true;
+    }
+
     synchronized void release() {
         held = null;
+        holdsMerges = false;
         notifyAll();
     }
 
     private synchronized void pass(String path) throws InterruptedException {
         while (held != null && path.contains(held)) {
+            wait();
+        }
+    }
+
+    private synchronized void passMerge() throws InterruptedException {
+        while (holdsMerges) {
             wait();
         }
     }
@@ -48,6 +63,9 @@ final class ShardDisks {
     private Object call(Object target, String path, Method method, Object[] arguments) throws Throwable {
         if (method.getName().equals("sync")) {
             pass(path);
+        } else if (method.getName().equals("create")
+                && Thread.currentThread().getName().startsWith("varve-compactor-")) {
+            passMerge();
         }
         try {
             Object result = method.invoke(target, arguments);

@@ -49,11 +49,18 @@ public final class ShardedCluster implements AutoCloseable {
     /** Prepares the servers; {@code options} adds to the options of each. */
     public ShardedCluster(Path directory, int nodeCount, UnaryOperator<ServerOptions.Builder> options)
             throws IOException {
+        this(directory, nodeCount, options, 0);
+    }
+
+    /** @param logRetentionBytes see {@link ClusterSettings} */
+    ShardedCluster(Path directory, int nodeCount, UnaryOperator<ServerOptions.Builder> options, long logRetentionBytes)
+            throws IOException {
         this.nodes = IntStream.range(0, nodeCount)
                 .mapToObj(number -> Character.toString('a' + number))
                 .toList();
         ClusterSettings.Address free = new ClusterSettings.Address("127.0.0.1", 0);
-        this.servers = new HttpCluster(directory, nodes, builder -> options.apply(builder.resp(free)), 0);
+        this.servers =
+                new HttpCluster(directory, nodes, builder -> options.apply(builder.resp(free)), logRetentionBytes);
     }
 
     /** Starts a cluster, enables shards, and splits them at some keys. */

@@ -38,6 +38,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.DoubleSupplier;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -48,9 +49,9 @@ import org.slf4j.LoggerFactory;
 /**
  * The data that all members share: any node takes writes and linearizable reads, whichever node leads. Thread-safe.
  *
- * <p>The {@link CommandRouter} sends a write to the leader. There the {@link WriteSequencer} decides it, and the
- * {@link RaftProposer} of the leader's term puts it into the log. A read waits for a round of {@link ReadRounds}, and
- * is then answered from this node's own store.
+ * <p>The {@link CommandRouter} sends a write to the leader. There it passes the {@link WriteThrottle}, the
+ * {@link WriteSequencer} decides it, and the {@link RaftProposer} of the leader's term puts it into the log. A read
+ * waits for a round of {@link ReadRounds}, and is then answered from this node's own store.
  */
 public final class GroupRequests {
 
@@ -64,6 +65,7 @@ public final class GroupRequests {
     private final Supplier<@Nullable String> leader;
     private final RaftProposer.Admission admission;
     private final RaftProposer.Watch watch;
+    private final WriteThrottle throttle;
     private final WriteSequencer sequencer;
     private final SequencerMemory memory;
     private final ReadRounds rounds;
@@ -88,6 +90,7 @@ public final class GroupRequests {
      * @param leader returns the leader's name, or null if it is unknown
      * @param admission decides whether there is space for a write
      * @param watch observes how long entries take
+     * @param replicaDebt returns how far the other replicas are behind; see {@link WriteThrottle}
      * @param users returns the users of the root, whose rights the leader checks
      * @param usersRevision returns the revision of the root up to which this node has the users
      * @param coldReads runs reads of the sequencer that may wait for the disk
@@ -103,6 +106,7 @@ public final class GroupRequests {
             Supplier<@Nullable String> leader,
             RaftProposer.Admission admission,
             RaftProposer.Watch watch,
+            DoubleSupplier replicaDebt,
             Supplier<Users> users,
             LongSupplier usersRevision,
             EncodedOperation.Decoder decoder,
@@ -115,6 +119,8 @@ public final class GroupRequests {
         this.leader = leader;
         this.admission = admission;
         this.watch = watch;
+        this.throttle = new WriteThrottle(
+                store.state().pacer(), replicaDebt, environment.ticker(), transport::scheduleOnWorker);
         this.overdue = OverdueKeys.ofMember(store);
         StoredState state = new StoredState(store, users);
         this.counts = state.counts();
@@ -124,8 +130,8 @@ public final class GroupRequests {
         this.sequencer = new WriteSequencer(state, GroupRequests::refuse, coldReads, memory);
         this.rounds = rounds(false);
         this.leaseRounds = rounds(true);
-        this.decisions =
-                new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
+        this.decisions = new LeaderSequencer(
+                sequencer, rounds, replica::leadingTerm, this::proposer, throttle, environment.ticker());
         this.room = resources.shared(WaitingRoom.class, () -> new WaitingRoom(resources::isShared));
         this.router = router(
                 new Ways(transport, turns, ValueLimits.of(store.options()).writeBytesMax()));
@@ -190,7 +196,13 @@ public final class GroupRequests {
                 admission,
                 (writes, callback) -> replica.propose(term, writes, callback),
                 environment.ticker(),
-                watch);
+                watch,
+                throttle::charge);
+    }
+
+    /** Returns what holds back writes while this node leads. */
+    public WriteThrottle throttle() {
+        return throttle;
     }
 
     /** The routes of commands from this node. */

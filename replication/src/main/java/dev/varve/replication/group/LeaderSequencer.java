@@ -9,6 +9,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
@@ -21,6 +22,7 @@ public final class LeaderSequencer {
     private final ReadRounds rounds;
     private final LongSupplier leadingTerm;
     private final LongFunction<RaftProposer> proposers;
+    private final WriteThrottle throttle;
     private final Ticker ticker;
     private final WaitLog following = new WaitLog();
 
@@ -42,17 +44,20 @@ public final class LeaderSequencer {
      * @param sequencer decides the commands; only this class suspends and resumes it
      * @param leadingTerm returns the term in which this node leads, or 0 if it does not lead
      * @param proposers returns the log for such a term
+     * @param throttle holds back the commands of clients
      */
     public LeaderSequencer(
             WriteSequencer sequencer,
             ReadRounds rounds,
             LongSupplier leadingTerm,
             LongFunction<RaftProposer> proposers,
+            WriteThrottle throttle,
             Ticker ticker) {
         this.sequencer = sequencer;
         this.rounds = rounds;
         this.leadingTerm = leadingTerm;
         this.proposers = proposers;
+        this.throttle = throttle;
         this.ticker = ticker;
         sequencer.suspend(notLeading());
         following.begin(ticker.nanos());
@@ -83,6 +88,7 @@ public final class LeaderSequencer {
         proposer = proposers.apply(newTerm);
         sequencer.resume(proposer, newTerm);
         first.run();
+        throttle.begin();
         begun = true;
         following.end(ticker.nanos());
         then.run();
@@ -96,6 +102,7 @@ public final class LeaderSequencer {
         }
         begun = false;
         sequencer.suspend(notLeading());
+        throttle.end();
     }
 
     /** Returns when this node did not decide commands. */
@@ -115,17 +122,28 @@ public final class LeaderSequencer {
     }
 
     /**
-     * Decides a command with the sequencer of this node. An answer without a write comes from the applied state, which
-     * is out of date if another node leads by now. So it is given only after a ReadIndex round, and only if this node
-     * still leads in the same term: such a round succeeds on any node.
+     * Decides a command of this node itself, which is never throttled. An answer without a write comes from the applied
+     * state, which is out of date if another node leads by now. So it is given only after a ReadIndex round, and only
+     * if this node still leads in the same term: such a round succeeds on any node.
      */
     public void decide(Command command, Consumer<Outcome> callback) {
         submit(command, WriteSequencer.NO_DEADLINE, callback);
     }
 
-    /** Decides a command of a client, which may wait only until a deadline. */
+    /** Decides a command of a client, which may wait only until a deadline. The throttle may delay it. */
     public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        if (begun) {
+        RaftProposer first = proposer;
+        if (throttle.isEngaged()) {
+            throttle.run(deadlineNanos, () -> decideWith(first, command, deadlineNanos, callback));
+        } else {
+            decideWith(first, command, deadlineNanos, callback);
+        }
+    }
+
+    /** Only the proposer at the command's arrival knows its floor. */
+    private void decideWith(
+            @Nullable RaftProposer first, Command command, long deadlineNanos, Consumer<Outcome> callback) {
+        if (begun && Objects.equals(first, proposer)) {
             submit(command, deadlineNanos, callback);
         } else {
             callback.accept(new Outcome.Failed(notLeading()));

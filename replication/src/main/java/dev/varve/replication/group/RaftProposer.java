@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -75,6 +76,7 @@ public final class RaftProposer implements Proposer {
     private final Log log;
     private final Ticker ticker;
     private final Watch watch;
+    private final IntConsumer charge;
     private final WaitLog waits = new WaitLog();
     private final AtomicLong floor = new AtomicLong();
     private volatile LongSupplier oldestPrepare = () -> RevisionFrame.SETTLES_ALL;
@@ -218,14 +220,21 @@ public final class RaftProposer implements Proposer {
      * Creates the proposer for one term.
      *
      * @param encoder checks and encodes a write: {@link dev.varve.storage.StoreWriter#encode}
+     * @param charge gets the size in the log of each admitted write: {@link WriteThrottle#charge}
      */
     public RaftProposer(
-            Function<WriteBatch, FrameEncoder> encoder, Admission admission, Log log, Ticker ticker, Watch watch) {
+            Function<WriteBatch, FrameEncoder> encoder,
+            Admission admission,
+            Log log,
+            Ticker ticker,
+            Watch watch,
+            IntConsumer charge) {
         this.encoder = encoder;
         this.admission = admission;
         this.log = log;
         this.ticker = ticker;
         this.watch = watch;
+        this.charge = charge;
         admission.started();
     }
 
@@ -246,6 +255,7 @@ public final class RaftProposer implements Proposer {
                 callback.completed(-1, e);
                 return;
             }
+            charge.accept(write.logBytes());
             submit(write);
         };
     }

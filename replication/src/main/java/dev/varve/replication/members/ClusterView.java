@@ -58,6 +58,14 @@ public record ClusterView(
     }
 
     /**
+     * A node that has begun several copies of a checkpoint of this one, each within an hour after the one before.
+     *
+     * @param shard 0 for the root, and without shards
+     * @param running true until it has caught up after the last copy, or was given up
+     */
+    public record RepeatedCopy(String node, int shard, int copies, boolean running) {}
+
+    /**
      * One node.
      *
      * @param name the name of the node

@@ -49,7 +49,7 @@ public final class KnownMembers {
     }
 
     /** Returns whether an id is that of a member, voting or not. */
-    boolean isMember(String id) {
+    public boolean isMember(String id) {
         return members.voters().contains(id) || members.learners().contains(id);
     }
 

@@ -160,7 +160,8 @@ public final class LogSpace implements RaftProposer.Admission {
         return leads ? full.forLeader() : full.forAll();
     }
 
-    private long bytesBehind(long index) {
+    /** Returns the size of this node's log after an entry. May wait for the disk. */
+    public long bytesBehind(long index) {
         Log log = store.state().log();
         long next = Math.max(index + 1, log.firstIndex());
         if (next > log.lastIndex()) {

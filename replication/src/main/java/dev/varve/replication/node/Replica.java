@@ -15,6 +15,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -155,6 +156,16 @@ public interface Replica {
     /** Returns the transfers of checkpoints. The fetched bytes are those of the whole node. */
     default ClusterView.CatchUp catchUp() {
         return ClusterView.CatchUp.NONE;
+    }
+
+    /** Returns the nodes that have recently fetched several checkpoints from this replica. */
+    default List<ClusterView.RepeatedCopy> repeatedCopies() {
+        return List.of();
+    }
+
+    /** Returns how long this replica has delayed writers as their leader, because other replicas were behind. */
+    default long replicaDelayNanos() {
+        return 0;
     }
 
     /** Returns when this node waited for others within a period, on the ticker; null for a standalone store. */

@@ -14,11 +14,13 @@ import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.AppliedQuestions;
+import dev.varve.replication.group.FollowerDebts;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.group.RaftProposer;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.LogSpace;
 import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
@@ -29,6 +31,7 @@ import dev.varve.replication.repair.ReplicaRepair;
 import dev.varve.replication.repair.RevisionWaits;
 import dev.varve.replication.repair.SharedSnapshots;
 import dev.varve.replication.transfer.ByteRate;
+import dev.varve.replication.transfer.CatchUps;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transfer.StateSender;
 import dev.varve.replication.transport.RaftTransport;
@@ -44,6 +47,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogState;
 import dev.varve.storage.maintenance.StateSizes;
 import java.io.IOException;
@@ -157,8 +161,6 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         raft.truncation().keepWhile(() -> host.keepsLogOf(shard));
         this.catchUpRate = node.resources()
                 .shared(ByteRate.class, () -> new ByteRate(environment.ticker(), options.catchUpBytesPerSecond()));
-        this.sender =
-                new StateSender(raft, transport, coldReads, environment.ticker(), environment.random(), catchUpRate);
         this.fetcher = new StateFetcher(
                 raft,
                 transport,
@@ -168,6 +170,15 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 node.fetchedBytes(),
                 loop::fetched);
         this.peers = new GroupPeers(node, store, transport, raft, fetcher, role, host::allowedLevel);
+        CatchUps catchUps = new CatchUps(
+                new KeptLog(store.state().log(), peers.space()), peers.known()::isMember, environment.ticker());
+        this.sender = new StateSender(
+                raft, transport, coldReads, environment.ticker(), environment.random(), catchUpRate, catchUps);
+        FollowerDebts debts = new FollowerDebts(() -> peers.configuration().voters(), environment.ticker());
+        transport.exchangeDebts(store.state().pacer()::reportDebt, (member, index, debt) -> {
+            debts.reported(member, debt);
+            catchUps.acknowledged(member, index);
+        });
         this.requests = new GroupRequests(
                 store,
                 raft,
@@ -179,6 +190,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 peers::leader,
                 peers.space(),
                 catchUpRate,
+                () -> Math.max(debts.median(), catchUps.debt()),
                 role.users(),
                 role.usersRevision(),
                 options.profile().decoder(),
@@ -251,6 +263,30 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     /** Returns the size of the largest message between replicas with these limits, apart from large values. */
     static int frameBytes(StoreOptions limits) {
         return 2 * Math.max(limits.maxBatchBytes(), limits.maxValueBytes()) + FRAME_MARGIN_BYTES;
+    }
+
+    /** The log, as it is kept for nodes that catch up. */
+    private record KeptLog(Log log, LogSpace space) implements CatchUps.Log {
+
+        @Override
+        public long firstIndex() {
+            return log.firstIndex();
+        }
+
+        @Override
+        public long lastIndex() {
+            return log.lastIndex();
+        }
+
+        @Override
+        public long bytesAfter(long index) {
+            return space.bytesBehind(index);
+        }
+
+        @Override
+        public long spareBytes() {
+            return log.space().room() - log.space().leastRoomBytes();
+        }
     }
 
     /** Receives the events of the Raft group. {@link #begin} handles those that arrive before the start ends. */
@@ -740,6 +776,16 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     public ClusterView.CatchUp catchUp() {
         return new ClusterView.CatchUp(
                 fetcher.progress() != null, node.fetchedBytes().get(), sender.sentBytes());
+    }
+
+    @Override
+    public List<ClusterView.RepeatedCopy> repeatedCopies() {
+        return sender.repeatedCopies();
+    }
+
+    @Override
+    public long replicaDelayNanos() {
+        return store.state().pacer().replicaNanos();
     }
 
     /** See {@link ReplicaRecoveries#survivor}. */

@@ -22,6 +22,9 @@ final class LogRetention {
     /** A log is short below the growth between two checkpoints divided by this. 64 such logs add a quarter. */
     private static final int SHORT_DIVISOR = 128;
 
+    /** The log of a hold is truncated after this many looks, half a minute, unless writes have done that before. */
+    static final int LOOKS_AFTER_HOLD = 60;
+
     /** The logs of a node. */
     static final class Logs {
         private final AtomicInteger count = new AtomicInteger();
@@ -50,13 +53,11 @@ final class LogRetention {
     /** Bytes since JRaft's last checkpoint, or since the log was opened. */
     private final AtomicLong grown = new AtomicLong();
 
-    /**
-     * Factor for the retained size while a member is catching up from this node, so that the member can continue from
-     * the log.
-     */
-    private static final int HOLD_FACTOR = 8;
-
+    /** True while a member catches up from this node. Written under the monitor. */
     private volatile boolean held;
+
+    /** The calls of {@link #exceededByHold} until the log of the last hold is truncated, or 0. Guarded by this. */
+    private int looksLeft;
 
     /**
      * Truncates a newly opened log to half of the retained size. JRaft's first truncation will be at the checkpoint at
@@ -66,7 +67,7 @@ final class LogRetention {
      * @param checkpointIndex the last entry of the checkpoint at which the log was opened
      */
     LogRetention(long retentionBytes, Log log, long checkpointIndex, Logs logs) {
-        this.intervalBytes = retentionBytes == 0 ? Long.MAX_VALUE / HOLD_FACTOR : retentionBytes / 2;
+        this.intervalBytes = retentionBytes == 0 ? Long.MAX_VALUE / 2 : retentionBytes / 2;
         log.truncatePrefix(Math.min(log.firstOfLast(intervalBytes), checkpointIndex + 1));
         int oldest = log.oldestEntrySegment();
         this.openedBytes = log.segments().ofLog().stream()
@@ -90,8 +91,9 @@ final class LogRetention {
         return Math.clamp((usableBytes + used) / DISK_DIVISOR, LEAST_BYTES, MOST_BYTES);
     }
 
-    /** Starts or ends keeping more of the log. */
-    void hold(boolean hold) {
+    /** Starts or ends keeping the whole log. */
+    synchronized void hold(boolean hold) {
+        looksLeft = held ? LOOKS_AFTER_HOLD : looksLeft;
         held = hold;
     }
 
@@ -99,25 +101,35 @@ final class LogRetention {
     boolean exceededBy(long bytes) {
         grown.addAndGet(bytes);
         logs.grownBytes.addAndGet(bytes);
-        return hasAged() && beginCheckpoint();
+        return hasAged() && beginCheckpoint(false);
     }
 
     /** Returns true, once for each checkpoint, if one is due because of the node's other logs. */
     synchronized boolean exceededByOthers() {
-        return logs.count.get() > 1 && beginCheckpoint();
+        return logs.count.get() > 1 && beginCheckpoint(false);
+    }
+
+    /**
+     * Returns true if a checkpoint is due to truncate what a hold has kept. That takes two checkpoints, and the second
+     * one leaves only the log since the first. So it waits for followers that lack a few entries. Must be called at
+     * each look.
+     */
+    synchronized boolean exceededByHold() {
+        return !held && looksLeft > 0 && beginCheckpoint(--looksLeft == 0 && olderBytes > 2 * intervalBytes);
     }
 
     private boolean hasAged() {
-        return logs.grownBytes.get() - checkpointAt >= (held ? HOLD_FACTOR * intervalBytes : intervalBytes)
+        return !held
+                && logs.grownBytes.get() - checkpointAt >= intervalBytes
                 && (logs.count.get() == 1 || olderBytes + grown.get() >= intervalBytes / SHORT_DIVISOR);
     }
 
-    private synchronized boolean beginCheckpoint() {
+    private synchronized boolean beginCheckpoint(boolean due) {
         // The growth before a restart is unknown. So frequent restarts could let each log keep the whole size.
         boolean surplus = !held
                 && logs.openedBytes.get() > 2 * intervalBytes
                 && openedBytes > 2 * intervalBytes / Math.max(1, logs.count.get());
-        if (!surplus && !hasAged()) {
+        if (!due && !surplus && !hasAged()) {
             return false;
         }
         checkpointAt = logs.grownBytes.get();

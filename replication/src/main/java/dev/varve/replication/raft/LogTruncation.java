@@ -61,14 +61,19 @@ public final class LogTruncation {
     }
 
     /**
-     * Links the files of the last checkpoint, for members that fetch it. From now on more log than usual is kept, so
-     * that they can continue from there. Call {@link #release} afterwards, also after a failure.
+     * Links the files of the last checkpoint, for members that fetch it. From now on the whole log is kept, so that
+     * they can continue from there. Call {@link #release} afterwards, also after a failure.
      */
     public HeldFiles sendCheckpoint() throws IOException {
         retention.hold(true);
         HeldFiles files = state.hold("transfer", false);
         sent = files.contents().state().madeCheckpoint();
         return files;
+    }
+
+    /** Sets whether the whole log is kept after {@link #sendCheckpoint}. It is never kept if the disk fills up. */
+    public void keep(boolean keeps) {
+        retention.hold(keeps);
     }
 
     /** Keeps no more log than usual, since no member needs it to continue from a fetched checkpoint. */
@@ -112,14 +117,16 @@ public final class LogTruncation {
             if (storage.waitsForSpace() && !node.isLeader(false)) {
                 storage.release(state.lastCheckpoint().appliedIndex() + 1);
             }
-        } else if (storage.isReleased() || isDueForOthers()) {
+        } else if (storage.isReleased() || isDueWithoutWrites()) {
             pool.execute(this::truncate);
         }
     }
 
-    /** Returns whether the growth of the node's other logs makes a checkpoint due. */
-    private boolean isDueForOthers() {
-        return !state.isWithinWrite() && !needed.getAsBoolean() && retention.exceededByOthers();
+    /** Returns whether the growth of the node's other logs, or the end of a hold, makes a checkpoint due. */
+    private boolean isDueWithoutWrites() {
+        return !state.isWithinWrite()
+                && !needed.getAsBoolean()
+                && (retention.exceededByOthers() || retention.exceededByHold());
     }
 
     /** Returns whether segments older than the last checkpoint are kept for followers. */

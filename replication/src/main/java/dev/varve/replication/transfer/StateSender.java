@@ -1,6 +1,7 @@
 package dev.varve.replication.transfer;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.replication.members.ClusterView.RepeatedCopy;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.ReplicaNode;
@@ -14,11 +15,13 @@ import dev.varve.storage.format.Epochs;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -28,8 +31,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Sends the last checkpoint to members that need entries which the log no longer has. One checkpoint is offered at a
  * time, to all nodes that ask. Its files are kept until these nodes have fetched it, or have requested nothing for half
- * a minute. Meanwhile the log is kept too, so that the nodes can continue from the checkpoint. All transfers share one
- * rate.
+ * a minute. The log is kept until they have caught up, as {@link CatchUps} decides. All transfers share one rate.
  *
  * <p>Any node offers its checkpoint, even if it does not lead, because a checkpoint holds committed entries only.
  * Otherwise a new leader that needs a member's acknowledgement to commit its first entry could not bring that member up
@@ -44,7 +46,7 @@ public final class StateSender implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(StateSender.class);
     private static final long LEASE_NANOS = TimeUnit.SECONDS.toNanos(30);
-    private static final long SWEEP_MILLIS = 2000;
+    private static final long LOOK_MILLIS = 500;
 
     private final ReplicaNode replica;
     private final RaftTransport transport;
@@ -52,7 +54,15 @@ public final class StateSender implements AutoCloseable {
     private final Ticker ticker;
     private final RandomGenerator random;
     private final ByteRate rate;
+    private final CatchUps catchUps;
+    private final RepeatedCopies copies;
     private final AtomicLong sentBytes = new AtomicLong();
+
+    /** True from an offer until no node needs the files or the log. Changed only while holding the monitor. */
+    private volatile boolean active;
+
+    /** Allows one look at a time, since it may wait for the disk. */
+    private final AtomicBoolean looking = new AtomicBoolean();
 
     /** The offered checkpoint and the nodes that fetch it. Changed only while holding the monitor. */
     private volatile @Nullable Held held;
@@ -89,21 +99,33 @@ public final class StateSender implements AutoCloseable {
             Executor blocking,
             Ticker ticker,
             RandomGenerator random,
-            ByteRate rate) {
+            ByteRate rate,
+            CatchUps catchUps) {
         this.replica = replica;
         this.transport = transport;
         this.blocking = blocking;
         this.ticker = ticker;
         this.random = random;
         this.rate = rate;
+        this.catchUps = catchUps;
+        this.copies = new RepeatedCopies(transport.shard(), ticker, catchUps::has);
         transport.handle(MessageIds.CHECKPOINT, this::asked);
         transport.handle(MessageIds.PIECE, this::askedForPiece);
         transport.handle(MessageIds.FETCHED, this::fetched);
     }
 
-    /** Starts to look for offers that no node fetches any more. */
+    /** Starts to follow the nodes that fetch. */
     public void start() {
-        transport.repeat(() -> closed, SWEEP_MILLIS, () -> onBlocking(this::dropUnused));
+        transport.repeat(() -> closed, LOOK_MILLIS, () -> {
+            if (active && looking.compareAndSet(false, true) && !onBlocking(this::look)) {
+                looking.set(false);
+            }
+        });
+    }
+
+    /** Returns the nodes that have recently fetched several checkpoints. */
+    public List<RepeatedCopy> repeatedCopies() {
+        return copies.list();
     }
 
     /** Returns the number of bytes of files that were sent. */
@@ -140,11 +162,10 @@ public final class StateSender implements AutoCloseable {
         Held now = held;
         try {
             if (now == null || now.files.contents().index() <= lastIndex) {
-                drop();
+                dropFiles();
                 now = hold();
             }
         } catch (IOException e) {
-            drop();
             logger.warn("{}cannot send a checkpoint to '{}': {}", transport.logPrefix(), from, IoErrors.describe(e));
             return StateMessages.refusal("cannot send a checkpoint: " + IoErrors.describe(e));
         }
@@ -154,11 +175,14 @@ public final class StateSender implements AutoCloseable {
         }
         now.nodes.putIfAbsent(from, 0L);
         now.usedNanos = ticker.nanos();
+        copies.offered(from, lastIndex == 0);
+        catchUps.begin(from, now.files.contents().index(), now.files.contents().sizeBytes());
         return StateMessages.encode(new Offer(now.id, now.files.contents()));
     }
 
     @GuardedBy("this")
     private Held hold() throws IOException {
+        active = true;
         HeldFiles files = replica.truncation().sendCheckpoint();
         Held now = new Held(random.nextLong(), files);
         held = now;
@@ -177,12 +201,14 @@ public final class StateSender implements AutoCloseable {
             throw new IllegalArgumentException("invalid piece: " + request.length() + " bytes at " + request.offset());
         }
         Runnable send = () -> {
-            if (!onBlocking(() -> reply.answer(piece(request)))) {
+            if (!onBlocking(() -> reply.answer(piece(from, request)))) {
                 reply.answer(StateMessages.refusal("the node is busy"));
             }
         };
         Held now = find(request.offer());
-        long delayNanos = rate.reserve(request.length(), now == null ? 0 : now.asked(from, request.length()));
+        long before = now == null ? 0 : now.asked(from, request.length());
+        // A copy that writers wait for does not yield to them.
+        long delayNanos = rate.reserve(request.length(), catchUps.debt() > 0 ? 0 : before);
         if (delayNanos <= 0) {
             send.run();
         } else {
@@ -190,7 +216,7 @@ public final class StateSender implements AutoCloseable {
         }
     }
 
-    private byte[] piece(PieceRequest request) {
+    private byte[] piece(String from, PieceRequest request) {
         Held now = find(request.offer());
         if (now == null) {
             return StateMessages.refusal("the checkpoint is no longer offered");
@@ -199,6 +225,7 @@ public final class StateSender implements AutoCloseable {
             byte[] bytes = now.files.read(request.file(), request.offset(), request.length());
             now.usedNanos = ticker.nanos();
             sentBytes.addAndGet(bytes.length);
+            catchUps.sent(from, bytes.length);
             return StateMessages.piece(bytes);
         } catch (IOException e) {
             return StateMessages.refusal("cannot read " + request.file() + ": " + IoErrors.describe(e));
@@ -213,6 +240,7 @@ public final class StateSender implements AutoCloseable {
     /** Handles the message that a node has fetched all files that it needs. */
     private void fetched(String from, byte[] body, CallHandler.Reply reply) {
         long offer = new BodyReader(body).i64();
+        copies.fetched(from);
         onBlocking(() -> finish(from, offer));
         reply.answer(new byte[0]);
     }
@@ -221,32 +249,34 @@ public final class StateSender implements AutoCloseable {
         Held now = find(offer);
         if (now != null && now.nodes.remove(from) != null && now.nodes.isEmpty()) {
             dropFiles();
-            // The node now restarts, and then needs the log from here on. Without the log it would have to fetch again.
-            transport.schedule(() -> onBlocking(this::releaseLog), TimeUnit.NANOSECONDS.toMillis(LEASE_NANOS));
         }
     }
 
-    private synchronized void releaseLog() {
-        if (held == null && !closed) {
-            replica.truncation().release();
+    private synchronized void look() {
+        try {
+            if (!closed) {
+                dropUnused();
+                replica.truncation().keep(catchUps.look());
+                if (held == null && catchUps.isEmpty()) {
+                    active = false;
+                    replica.truncation().release();
+                }
+            }
+        } finally {
+            looking.set(false);
         }
     }
 
-    private synchronized void dropUnused() {
+    @GuardedBy("this")
+    private void dropUnused() {
         Held now = held;
         if (now != null && ticker.nanos() - now.usedNanos >= LEASE_NANOS) {
             logger.info(
                     "{}withdrawing the checkpoint offered to {}: no request for 30 s",
                     transport.logPrefix(),
                     now.nodes.keySet());
-            drop();
+            dropFiles();
         }
-    }
-
-    @GuardedBy("this")
-    private void drop() {
-        dropFiles();
-        replica.truncation().release();
     }
 
     @GuardedBy("this")
@@ -266,6 +296,6 @@ public final class StateSender implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
-        drop();
+        dropFiles();
     }
 }

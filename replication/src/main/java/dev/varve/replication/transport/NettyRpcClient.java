@@ -9,6 +9,7 @@ import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.InvokeContext;
 import com.alipay.sofa.jraft.rpc.RpcClient;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.util.Endpoint;
 import com.google.protobuf.Message;
@@ -229,6 +230,12 @@ public final class NettyRpcClient implements RpcClient {
 
         @Override
         public boolean tryComplete(@Nullable Object answer) {
+            if (request instanceof AppendEntriesRequest append
+                    && answer instanceof AppendEntriesResponse reply
+                    && reply.getSuccess()) {
+                long index = append.getPrevLogIndex() + append.getEntriesCount();
+                transport().acknowledgements.acknowledged(peer.toString(), index, DebtField.of(reply));
+            }
             if (answer instanceof Message message
                     && queuedAnswers.get() == 0
                     && transport().shortcut.tryAnswer(peer, request, message, () -> direct.complete(answer, null))) {

@@ -22,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.DoubleSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,6 +70,11 @@ public final class RaftTransport implements AutoCloseable {
 
     /** See {@link #take}. */
     volatile Shortcut shortcut = Shortcut.NONE;
+
+    /** See {@link #exchangeDebts}. */
+    volatile DoubleSupplier debt = () -> 0;
+
+    volatile AcknowledgementListener acknowledgements = (_, _, _) -> {};
 
     private final boolean ownsNetwork;
     private final AtomicBoolean closed = new AtomicBoolean();
@@ -421,6 +427,17 @@ public final class RaftTransport implements AutoCloseable {
     /** Lets the event loop offer this group's Raft messages to a shortcut from now on. */
     public void take(Shortcut newShortcut) {
         shortcut = newShortcut;
+    }
+
+    /**
+     * Lets this group's replies to a leader carry a debt.
+     *
+     * @param own returns the debt of this node; must not block
+     * @param listener gets the replies of followers while this node leads
+     */
+    public void exchangeDebts(DoubleSupplier own, AcknowledgementListener listener) {
+        debt = own;
+        acknowledgements = listener;
     }
 
     private Runnable ifOpen(Runnable task) {

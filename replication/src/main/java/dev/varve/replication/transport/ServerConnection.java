@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.RpcContext;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.varve.replication.messages.BodyWriter;
@@ -435,7 +436,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
         @Override
         public void sendResponse(Object response) {
-            Message message = (Message) response;
+            RaftTransport group = owner;
+            Message message = group != null && response instanceof AppendEntriesResponse reply
+                    ? DebtField.add(reply, group.debt.getAsDouble())
+                    : (Message) response;
             give(FrameFormat.encode(channel.alloc(), MessageKind.RESPONSE, call, MessageNumbers.of(message), message));
         }
 

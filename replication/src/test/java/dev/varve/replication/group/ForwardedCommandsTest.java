@@ -59,7 +59,9 @@ class ForwardedCommandsTest {
                     new Unbounded(),
                     (writes, callback) -> proposed.add(callback),
                     nanos::get,
-                    new ByteRate(nanos::get, 1 << 20)),
+                    new ByteRate(nanos::get, 1 << 20),
+                    _ -> {}),
+            new WriteThrottle(store.state().pacer(), () -> 0, nanos::get, (_, _) -> {}),
             nanos::get);
 
     private final ForwardedCommands forwarded =

@@ -19,6 +19,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.maintenance.WritePacer;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -41,6 +42,14 @@ class LeaderSequencerTest {
     private final List<String> told = new ArrayList<>();
     private long leadingTerm = 3;
     private final List<ReplicaNode.EntryCallback> proposed = new ArrayList<>();
+    private double replicaDebt;
+    private long now;
+    private final List<Runnable> timers = new ArrayList<>();
+    private final WriteThrottle throttle = new WriteThrottle(
+            new WritePacer(() -> now, () -> 0, () -> 0, () -> 0),
+            () -> replicaDebt,
+            () -> now,
+            (task, _) -> timers.add(task));
     private final LeaderSequencer decisions = new LeaderSequencer(
             new WriteSequencer(
                     new StoredState(store, new Users(store.state(), () -> 0, Runnable::run)),
@@ -54,7 +63,9 @@ class LeaderSequencerTest {
                     new Unbounded(),
                     (writes, callback) -> proposed.add(callback),
                     () -> 0,
-                    new ByteRate(() -> 0, 1 << 20)),
+                    new ByteRate(() -> 0, 1 << 20),
+                    throttle::charge),
+            throttle,
             () -> 0);
 
     @BeforeEach
@@ -65,6 +76,45 @@ class LeaderSequencerTest {
     @AfterEach
     void close() {
         store.close();
+    }
+
+    /** Commits a write that uses up the writers' rate, and sends a client's put, whose outcome goes to a list. */
+    private List<Outcome> sendThrottledPut() {
+        replicaDebt = 1;
+        decisions.decide(Commands.put(new byte[1], new byte[1 << 20]), _ -> {});
+        proposed.removeFirst().applied(1);
+        List<Outcome> outcomes = new ArrayList<>();
+        decisions.decide(Commands.put(new byte[1], new byte[1]), WriteSequencer.NO_DEADLINE, outcomes::add);
+        assertThat(proposed).isEmpty();
+        return outcomes;
+    }
+
+    @Test
+    void aWriteOfTheNodeItselfPassesAThrottledClient() {
+        List<Outcome> outcomes = sendThrottledPut();
+
+        decisions.decide(Commands.put(new byte[1], new byte[1]), _ -> {});
+        proposed.removeFirst().applied(2);
+        assertThat(outcomes).isEmpty();
+
+        now += 1_000_000_000;
+        timers.removeFirst().run();
+        proposed.removeFirst().applied(3);
+        assertThat(outcomes).singleElement().isInstanceOf(Outcome.Committed.class);
+    }
+
+    @Test
+    void aThrottledCommandIsReturnedUnwrittenWhenLeadershipEnds() {
+        List<Outcome> outcomes = sendThrottledPut();
+
+        decisions.end();
+
+        assertThat(proposed).isEmpty();
+        assertThat(outcomes)
+                .singleElement()
+                .isInstanceOfSatisfying(
+                        Outcome.Failed.class,
+                        failed -> assertThat(failed.failure().kind()).isEqualTo(StoreException.Kind.NO_LEADER));
     }
 
     private void deleteWhatIsNotThere() {

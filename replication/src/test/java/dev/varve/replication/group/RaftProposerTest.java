@@ -36,7 +36,7 @@ class RaftProposerTest {
     private long now = 1000;
 
     private final RaftProposer proposer =
-            new RaftProposer(RaftProposerTest::encode, new Unbounded(), this::propose, () -> now, new Watch());
+            new RaftProposer(RaftProposerTest::encode, new Unbounded(), this::propose, () -> now, new Watch(), _ -> {});
 
     private final class Watch implements RaftProposer.Watch {
         @Override

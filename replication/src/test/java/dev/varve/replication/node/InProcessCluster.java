@@ -100,6 +100,9 @@ public final class InProcessCluster implements AutoCloseable {
     /** Runs on the thread that calls a disk, before that disk is locked. */
     volatile Runnable beforeDiskCall = () -> {};
 
+    /** Gets the name of the node before a merge or garbage collection creates a file there. */
+    volatile Consumer<String> beforeMergeFile = node -> {};
+
     /** Runs for each node that starts from now on, before its replicas do. */
     volatile Consumer<ShardHost> install = host -> {};
 
@@ -409,6 +412,9 @@ public final class InProcessCluster implements AutoCloseable {
 
     private void delay(String name, String method) {
         beforeDiskCall.run();
+        if (method.equals("create") && Thread.currentThread().getName().startsWith("varve-compactor-")) {
+            beforeMergeFile.accept(name);
+        }
         long nanos = method.equals("sync") ? syncNanos.getOrDefault(name, 0L) : 0;
         for (long end = System.nanoTime() + nanos, left = nanos; left > 0; left = end - System.nanoTime()) {
             LockSupport.parkNanos(left);

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class LogRetentionTest {
@@ -41,6 +42,30 @@ class LogRetentionTest {
         log.hold(false);
         assertThat(log.exceededByOthers()).isFalse();
         assertThat(log.exceededBy(0)).isTrue();
+    }
+
+    @Test
+    void aHoldKeepsAnyAmountAndItsLogGoesWithoutFurtherWrites() {
+        LogRetention log = open(0);
+        log.hold(true);
+        assertThat(log.exceededBy(1L << 40)).isFalse();
+        assertThat(log.exceededByHold()).isFalse();
+
+        log.hold(false);
+
+        assertThat(IntStream.rangeClosed(1, 1000).filter(_ -> log.exceededByHold()))
+                .containsExactly(1, LogRetention.LOOKS_AFTER_HOLD);
+    }
+
+    @Test
+    void aShortHoldTakesNoneOfTheUsualLog() {
+        LogRetention log = open(0);
+        log.hold(true);
+        assertThat(log.exceededBy(200 << 10)).isFalse();
+        log.hold(false);
+
+        assertThat(IntStream.rangeClosed(1, 1000).filter(_ -> log.exceededByHold()))
+                .containsExactly(1);
     }
 
     @Test

@@ -340,6 +340,42 @@ class CatchUpTest {
     }
 
     @Test
+    void oneCopyIsEnoughHoweverMuchIsWrittenMeanwhile() throws Exception {
+        try (InProcessCluster cluster = shortLogs()) {
+            String leader = cluster.awaitLeader(null);
+            String away = cluster.other(leader);
+            leaveBehind(cluster, away, leader);
+            AtomicBoolean refuses = new AtomicBoolean(true);
+            AtomicLong read = new AtomicLong();
+            failReads(cluster, leader, call -> read.addAndGet(call.length()) > 1 << 20 && refuses.get());
+            cluster.startUnready(away);
+            InProcessCluster.until("it has fetched a part", () -> read.get() > 1 << 20);
+            long offered = bytesIn(cluster.disk(leader), InProcessCluster.DATA.resolve("held/transfer"));
+
+            byte[] value = new byte[VALUE_BYTES];
+            for (long written = 0; written < 16 * RETENTION_BYTES; written += value.length) {
+                put(cluster.node(leader), "meanwhile", value);
+            }
+            refuses.set(false);
+
+            awaitSame(cluster, away);
+            assertThat(cluster.node(away).fetchedBytes()).isLessThanOrEqualTo(offered);
+            assertThat(cluster.node(leader).replica().repeatedCopies()).isEmpty();
+
+            // The leader truncates its log again, and reports the next copy.
+            InProcessCluster.until(
+                    "the leader knows that it has caught up",
+                    () -> cluster.node(leader).view().members().stream().allMatch(each -> each.lag() == 0));
+            leaveBehind(cluster, away, leader);
+            cluster.start(away);
+            awaitSame(cluster, away);
+            assertThat(cluster.node(leader).replica().repeatedCopies())
+                    .singleElement()
+                    .matches(copy -> copy.node().equals(away) && copy.copies() == 2);
+        }
+    }
+
+    @Test
     void fetchingGoesOnWhenTheLeaderChangesAndWhenItDies() throws Exception {
         try (InProcessCluster cluster = shortLogs()) {
             String leader = cluster.awaitLeader(null);

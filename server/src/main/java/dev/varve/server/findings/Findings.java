@@ -332,6 +332,11 @@ public final class Findings {
         found.addAll(StoreChecks.requests(node, failures.getAsDouble()));
         if (options.cluster() != null) {
             found.addAll(reads.check(node, options.readsByLease()));
+            found.addAll(CopyChecks.check(
+                    node,
+                    served.replicas().stream()
+                            .flatMap(replica -> replica.repeatedCopies().stream())
+                            .toList()));
         }
         ShardHost host = served.shards();
         if (host != null) {

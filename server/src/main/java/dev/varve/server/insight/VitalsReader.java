@@ -86,7 +86,10 @@ public final class VitalsReader {
             now.put(replica.store().state().shard(), each);
             boolean retired = replica.isRetired();
             StoreStats stats = each.stats;
-            long delayNanos = stats.flushDelayNanos() + stats.mergeDelayNanos() + stats.spaceDelayNanos();
+            long delayNanos = stats.flushDelayNanos()
+                    + stats.mergeDelayNanos()
+                    + stats.spaceDelayNanos()
+                    + replica.replicaDelayNanos();
             add(vitals.counters(), HistorySeries.WRITTEN_BYTES, stats.bytesWritten());
             vitals.counters().merge(HistorySeries.WRITE_DELAY, delayNanos / 1e9, Double::sum);
             add(vitals.gauges(), HistorySeries.FILE_BYTES, stats.fileBytes());

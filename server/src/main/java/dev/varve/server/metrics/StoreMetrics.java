@@ -165,10 +165,12 @@ final class StoreMetrics {
     private static MetricSnapshot writeDelays(ReplicaSums<ReplicaFigures> sums) {
         return CounterSnapshot.builder()
                 .name("varve_write_delay_seconds")
-                .help("Time for which writers were delayed because flushes, merges or space reclamation were behind.")
-                .dataPoint(delay(sums, "flush", StoreStats::flushDelayNanos))
-                .dataPoint(delay(sums, "merge", StoreStats::mergeDelayNanos))
-                .dataPoint(delay(sums, "space", StoreStats::spaceDelayNanos))
+                .help(
+                        "Time for which writers were delayed because flushes, merges, space reclamation or other nodes were behind.")
+                .dataPoint(delay(sums, "flush", each -> each.store().flushDelayNanos()))
+                .dataPoint(delay(sums, "merge", each -> each.store().mergeDelayNanos()))
+                .dataPoint(delay(sums, "space", each -> each.store().spaceDelayNanos()))
+                .dataPoint(delay(sums, "replica", ReplicaFigures::replicaDelayNanos))
                 .build();
     }
 
@@ -187,8 +189,8 @@ final class StoreMetrics {
     }
 
     private static CounterDataPointSnapshot delay(
-            ReplicaSums<ReplicaFigures> sums, String reason, ToLongFunction<StoreStats> delayNanos) {
-        long nanos = sums.count(reason + " delay", each -> delayNanos.applyAsLong(each.store()));
+            ReplicaSums<ReplicaFigures> sums, String reason, ToLongFunction<ReplicaFigures> delayNanos) {
+        long nanos = sums.count(reason + " delay", delayNanos);
         return Snapshots.counterPoint(nanos / 1e9, Labels.of("reason", reason));
     }
 }
