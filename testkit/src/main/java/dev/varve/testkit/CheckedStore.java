@@ -8,6 +8,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileCache;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.manifest.Manifest;
@@ -26,6 +27,7 @@ import java.util.List;
  * <li>no file, snapshot or cursor is left open;
  * <li>no temporary file is left over;
  * <li>the manifest records that the log was closed;
+ * <li>its counters of live bytes agree with the tables;
  * <li>the next process finds the same data.
  * </ul>
  *
@@ -46,13 +48,30 @@ public final class CheckedStore implements AutoCloseable {
 
     /** Opens the store of a simulated machine. */
     public static CheckedStore open(SimulatedEnvironment machine, StoreOptions options) {
-        return new CheckedStore(machine, Store.open(DIRECTORY, options, machine.environment()));
+        return new CheckedStore(machine, openUnchecked(machine, options));
+    }
+
+    /** Opens the store without the checks. As in a server, its first write raises it to the highest allowed level. */
+    public static Store openUnchecked(SimulatedEnvironment machine, StoreOptions options) {
+        return openRising(options, machine.environment());
+    }
+
+    private static Store openRising(StoreOptions options, Environment environment) {
+        Store store = Store.open(DIRECTORY, options, environment);
+        try {
+            store.writer().raiseLevel();
+            return store;
+        } catch (RuntimeException e) {
+            try (store) {
+                throw e;
+            }
+        }
     }
 
     /** Like the other method, with a given limit of open files. */
     public static CheckedStore open(SimulatedEnvironment machine, StoreOptions options, FileCache fileCache) {
         return new CheckedStore(
-                machine, Store.open(DIRECTORY, options, machine.environment().with(fileCache)));
+                machine, openRising(options, machine.environment().with(fileCache)));
     }
 
     /** Returns the store. */
@@ -130,6 +149,7 @@ public final class CheckedStore implements AutoCloseable {
                 ManifestState state = Manifest.scan(file, name).state();
                 require(state.closed() != null, name + " does not record that the log was closed");
                 checkTables(state, names);
+                LiveBytesCheck.check(files.disk());
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

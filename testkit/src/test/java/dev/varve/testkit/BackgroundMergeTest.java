@@ -119,7 +119,7 @@ class BackgroundMergeTest {
 
     @Test
     void aDamagedTableIsReadOnceAndLeftAloneWhileOthersAreMerged() throws IOException {
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             Set<Path> before = tables();
             fill(store, 1);
             fill(store, 2);
@@ -180,7 +180,7 @@ class BackgroundMergeTest {
         int last = 40;
         Path damaged;
         long bit;
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             fill(store, 1);
             store.compact();
             Set<Path> before = tables();
@@ -192,7 +192,7 @@ class BackgroundMergeTest {
             bit = 8L * machine.files().disk().sizeBytes(damaged) / 3;
         }
         machine.files().disk().flipBit(damaged, bit);
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             assertDamage(store, damaged);
             for (int round = 3; round <= last; round++) {
                 for (int i = 150; i < 300; i++) {
@@ -208,7 +208,7 @@ class BackgroundMergeTest {
             assertThat(store.stats().damagedTables()).isEqualTo(1);
             readRounds(store, last);
         }
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             readRounds(store, last);
         }
         machine.files().disk().flipBit(damaged, bit);
@@ -223,7 +223,7 @@ class BackgroundMergeTest {
     @Test
     void aTableThatTheDeviceDoesNotGiveBackIsTriedAgainLessAndLess() throws IOException {
         machine.files().setResidentReads(false);
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             fill(store, 1);
             fill(store, 2);
             Path damaged = tables().stream().max(Path::compareTo).orElseThrow();
@@ -263,7 +263,7 @@ class BackgroundMergeTest {
 
     @Test
     void whoAsksForAMergeDoesNotWaitForThePauseAfterAFailure() {
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             for (int round = 1; round <= 3; round++) {
                 fill(store, round);
             }

@@ -111,7 +111,7 @@ class CollectionTest {
     @Test
     @Tag("proof")
     void writersOfNewKeysAreNotSlowedForSpace() throws Exception {
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             byte[] value = new byte[VALUE_BYTES];
             for (int i = 0; i < 20 * KEYS; i++) {
                 byte[] key = ByteBuffer.allocate(8).putLong(random.nextLong()).array();
@@ -327,7 +327,7 @@ class CollectionTest {
     @EnumSource
     void whatWasKeptForReadersOfAnEarlierProcessGoes(Change change) {
         long before;
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             fill(store);
             Snapshot neverClosed = store.snapshot();
             fill(store);
@@ -384,7 +384,7 @@ class CollectionTest {
             checked.store().compact();
         }
         SimulatedEnvironment next = machine.with(machine.files());
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, next.environment())) {
+        try (Store store = CheckedStore.openUnchecked(next, OPTIONS)) {
             assertThat(store.stats().valueSegments()).isPositive();
             for (int round = 0; round < 4; round++) {
                 overwrite(store, KEYS / 2);

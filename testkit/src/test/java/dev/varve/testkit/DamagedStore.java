@@ -43,7 +43,7 @@ record DamagedStore(List<String> errors, long revision, long cutBytes, int faile
         readsVoteRightly(machine.files(), errors);
         Store store;
         try {
-            store = Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment());
+            store = CheckedStore.openUnchecked(machine, Scenario.OPTIONS);
         } catch (StoreException e) {
             assertNamed(e);
             CheckedStore.checkLeftOvers(machine);

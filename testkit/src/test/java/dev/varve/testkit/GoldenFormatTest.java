@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockCursor;
 import dev.varve.storage.format.BlockHandle;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FileHeader;
@@ -52,7 +53,6 @@ import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -197,7 +197,7 @@ class GoldenFormatTest {
         FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
         try (Log log = openLog();
                 StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4, ClusterLevel.BASE);
             byte[] red = bytes("red");
             add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, red.length, 0x01020304, red));
             add(writer, "apple pie", new IndexEntry(EntryKind.POINTER, 9, LogPosition.of(0, 184), 1000, -1, null));
@@ -215,7 +215,7 @@ class GoldenFormatTest {
         FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
         try (Log log = openLog();
                 StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4, ClusterLevel.BASE);
             add(writer, "pear", new IndexEntry(EntryKind.TOMBSTONE, 5, 0, 0, 0, null));
             writer.finish(RangeTombstones.NONE
                     .with(bytes("\0apple"), bytes("\0cherry"), 300)
@@ -230,7 +230,7 @@ class GoldenFormatTest {
         FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
         try (Log log = openLog();
                 StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4, ClusterLevel.BASE);
             byte[] red = bytes("red");
             add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, red.length, 0x01020304, red, TIME_MICROS, 0));
             add(
@@ -247,7 +247,7 @@ class GoldenFormatTest {
         FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
         try (Log log = openLog();
                 StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4, ClusterLevel.BASE);
             byte[] red = bytes("red");
             add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, 3, 7, red, TIME_MICROS + 1, Frames.INDEXED));
             add(writer, "plum", new IndexEntry(EntryKind.INLINE, 4, 0, 3, 8, red, TIME_MICROS, Frames.INDEXED));
@@ -261,13 +261,26 @@ class GoldenFormatTest {
         FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
         try (Log log = openLog();
                 StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4, ClusterLevel.BASE);
             add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, 3, 7, bytes("red"), 0, 0, 0x0a0b));
             long position = LogPosition.of(0, 64);
             add(writer, "pear", new IndexEntry(EntryKind.POINTER, 4, position, 300, 7, null, TIME_MICROS, 0, 0x0c0d));
             writer.finish();
         }
         GoldenFile.compare("format-table-origins.txt", tableDump(name));
+    }
+
+    @Test
+    void aTableThatNamesSegmentsInGroups() throws IOException {
+        FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
+        try (Log log = openLog();
+                StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
+            TableWriter writer =
+                    new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4, ClusterLevel.VERSION_0_7);
+            add(writer, "pear", new IndexEntry(EntryKind.POINTER, 4, LogPosition.of(0, 64), 300, 7, null));
+            writer.finish();
+        }
+        GoldenFile.compare("format-table-groups.txt", tableDump(name));
     }
 
     private String tableDump(FileName name) throws IOException {
@@ -348,16 +361,8 @@ class GoldenFormatTest {
     void aManifest() throws IOException {
         FileName name = new FileName(FileKind.MANIFEST, FileName.id(ORIGIN, 1));
         long segment = FileName.id(ORIGIN, 2);
-        TableInfo table = new TableInfo(
-                FileName.id(ORIGIN, 3),
-                700,
-                5,
-                1,
-                bytes("\0apple"),
-                bytes("\0pear"),
-                3,
-                9,
-                new TreeMap<>(Map.of(segment, 1345L)));
+        TableInfo table =
+                new TableInfo(FileName.id(ORIGIN, 3), 700, 5, 1, bytes("\0apple"), bytes("\0pear"), 3, 9, 1345);
         TableInfo withRanges = new TableInfo(
                 FileName.id(ORIGIN, 4),
                 300,
@@ -368,7 +373,7 @@ class GoldenFormatTest {
                 bytes("\1"),
                 4,
                 8,
-                SegmentBytes.NONE,
+                0,
                 250,
                 0,
                 DeadlineSpan.NONE);
@@ -377,7 +382,7 @@ class GoldenFormatTest {
         try (Manifest manifest = Manifest.create(files, DIRECTORY, STORE, identity)) {
             manifest.append(List.of(new ManifestEdit.SegmentCreated(segment)));
             manifest.append(List.of(
-                    new ManifestEdit.TableAdded(table),
+                    new ManifestEdit.TableAdded(table, SegmentBytes.copyOf(Map.of(segment, 1345L))),
                     new ManifestEdit.Checkpointed(
                             new ReplayStart(12, 2, 9, TIME_MICROS + 12, segment, 500, configuration, 1)),
                     new ManifestEdit.SegmentRemoved(FileName.id(ORIGIN, 9)),
@@ -390,6 +395,23 @@ class GoldenFormatTest {
             manifest.append(List.of(new ManifestEdit.Closed(segment, 600)));
         }
         GoldenFile.compare("format-manifest.txt", manifestDump(name));
+    }
+
+    @Test
+    void aManifestWithCounters() throws IOException {
+        FileName name = new FileName(FileKind.MANIFEST, FileName.id(ORIGIN, 1));
+        TableInfo table =
+                new TableInfo(FileName.id(ORIGIN, 3), 700, 5, 1, bytes("\0apple"), bytes("\0pear"), 3, 9, 1345);
+        SegmentBytes differences =
+                SegmentBytes.copyOf(Map.of(FileName.id(ORIGIN, 2), 1345L, FileName.id(ORIGIN, 5), -7L));
+        ManifestEdit.Identity identity = new ManifestEdit.Identity(0x2122_2324_2526_2728L, ORIGIN, TIME_MICROS, "n1");
+        try (Manifest manifest = Manifest.create(files, DIRECTORY, STORE, identity)) {
+            manifest.raiseLevel(ClusterLevel.VERSION_0_7);
+            manifest.append(List.of(new ManifestEdit.Continued()));
+            manifest.append(
+                    List.of(new ManifestEdit.TableAdded(table), new ManifestEdit.LiveBytesChanged(differences)));
+        }
+        GoldenFile.compare("format-manifest-counters.txt", manifestDump(name));
     }
 
     private String manifestDump(FileName name) throws IOException {

@@ -304,11 +304,12 @@ class HeldFilesTest {
             overwrite(store, 100);
             store.state().hold("backup", true).close();
             Thread caller = Thread.currentThread();
+            Set<CallKind> tolerated = Set.of(CallKind.USABLE_BYTES, CallKind.READ); // A table may be damaged.
             int failed = 0;
             for (int nth = 0; nth == failed; nth++) {
                 files.faults()
                         .failOnce(
-                                call -> Thread.currentThread().equals(caller) && call.kind() != CallKind.USABLE_BYTES,
+                                call -> Thread.currentThread().equals(caller) && !tolerated.contains(call.kind()),
                                 nth + 1,
                                 FaultPlan::inputOutputError);
                 HeldFiles hold = null;

@@ -103,7 +103,7 @@ class IdleFlushTest {
 
     @Test
     void raisesAreNoWrites() {
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             put(store, MANY);
             for (int i = 0; i < 1000 && store.stats().flushes() == 0; i++) {
                 RevisionFrame raise = new RevisionFrame(0, RevisionFrame.SETTLES_ALL);
@@ -219,7 +219,7 @@ class IdleFlushTest {
 
     @Test
     void whatCannotBeFlushedIsNotTried() {
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             put(store, MANY);
             machine.files()
                     .faults()

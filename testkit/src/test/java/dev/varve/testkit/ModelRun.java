@@ -13,7 +13,10 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.io.FileCache;
+import dev.varve.storage.manifest.ManifestState;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
@@ -39,6 +42,8 @@ final class ModelRun {
     private final List<HeldCursor> cursors = new ArrayList<>();
     private SimulatedEnvironment machine;
     private CheckedStore checked;
+    private int openings;
+    private List<TableInfo> countedTables = List.of();
 
     /**
      * The last revision that was acknowledged as durable, and as accepted; read by the thread at which the power is
@@ -81,6 +86,9 @@ final class ModelRun {
 
     private CheckedStore open() {
         StoreOptions options = adjust.apply(generator.options());
+        if (openings++ < 2) { // Later ones meet the manifest and the tables of the last release.
+            options = options.withMaxLevel(ClusterLevel.BASE);
+        }
         machine.files().setResidentReads(random.nextBoolean());
         // After every other start, most reads have to reopen their file.
         return CheckedStore.open(machine, options, machine.seed() % 2 == 0 ? new FileCache(2) : new FileCache());
@@ -116,6 +124,11 @@ final class ModelRun {
             reopen();
         } else {
             crash();
+        }
+        ManifestState state = store().state().manifestState();
+        if (!state.tables().equals(countedTables)) {
+            LiveBytesCheck.check(machine.files().disk());
+            countedTables = state.tables();
         }
     }
 

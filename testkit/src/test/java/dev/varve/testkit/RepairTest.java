@@ -10,6 +10,8 @@ import dev.varve.storage.ScrubStatus;
 import dev.varve.storage.Store;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.FileHeader;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.maintenance.RepairSource;
 import dev.varve.storage.versions.RangeDigest;
 import dev.varve.storage.versions.RangeItem;
@@ -48,7 +50,7 @@ class RepairTest {
     }
 
     private static Store open(SimulatedEnvironment machine) {
-        return Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment());
+        return CheckedStore.openUnchecked(machine, Scenario.OPTIONS);
     }
 
     /** Writes the same to both; their files go different ways, since only one of them merges at times of its own. */
@@ -358,7 +360,8 @@ class RepairTest {
                 store.flush();
             }
             store.compact();
-            try (var range = store.state().range(null, null, true, coming)) {
+            try (var range = store.state()
+                    .range(IndexKey.of(Frames.USER, key), IndexKey.of(Frames.USER, new byte[] {2}), true, coming)) {
                 RangeItem item = Objects.requireNonNull(range.next());
                 assertThat(item.value()).containsExactly(3);
                 assertThat(range.next()).isNull();

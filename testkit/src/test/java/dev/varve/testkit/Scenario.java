@@ -109,7 +109,7 @@ final class Scenario {
     /** All of it; nothing may go wrong. */
     void run() {
         for (int life = 0; life < LIVES; life++) {
-            try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+            try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
                 int i = 0;
                 for (WriteBatch batch : writes(life)) {
                     Durability durability = durability(i++);
@@ -181,7 +181,7 @@ final class Scenario {
 
     private @Nullable Store tryToOpen() {
         try {
-            return Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
+            return CheckedStore.openUnchecked(machine, OPTIONS);
         } catch (StoreException e) {
             assertThat(e.getMessage()).isNotBlank();
             CheckedStore.checkOpenFiles(machine);
@@ -242,13 +242,14 @@ final class Scenario {
 
     /** Mounts a disk that a crash has left, opens the store, and checks that it is whole and works. */
     static void check(SimulatedDisk disk, ModelStore model, long mustSurvive) {
+        LiveBytesCheck.check(disk);
         SimulatedEnvironment machine = SimulatedEnvironment.on(new SimulatedFileSystem(disk), mustSurvive);
         check(machine, model, mustSurvive);
     }
 
     /** As above, on a machine that may be watched. */
     static void check(SimulatedEnvironment machine, ModelStore model, long mustSurvive) {
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             long survived = store.revision();
             assertThat(survived).as("revision that was found").isBetween(mustSurvive, model.revision());
             assertContents(store, model.at(survived));
@@ -260,8 +261,9 @@ final class Scenario {
 
     /** As above, where an earlier check may have added its probe. */
     static void checkWithProbe(SimulatedDisk disk, ModelStore model, long mustSurvive) {
+        LiveBytesCheck.check(disk);
         SimulatedEnvironment machine = SimulatedEnvironment.on(new SimulatedFileSystem(disk), mustSurvive);
-        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             long survived = store.revision();
             StoredEntry probe = StoredEntry.of(store.find(PROBE));
             long written = probe == null ? survived : probe.revision() - 1;

@@ -41,7 +41,7 @@ class ScrubTest {
     void aStoreThatIsWholeHasNothingToFind() {
         SimulatedEnvironment machine =
                 SimulatedEnvironment.on(new SimulatedFileSystem(fixture().disk().copy()), 1);
-        try (Store store = Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, Scenario.OPTIONS)) {
             ScrubStatus status = store.scrub();
             assertThat(status.damages()).isEmpty();
             assertThat(status.running()).isFalse();
@@ -57,7 +57,7 @@ class ScrubTest {
     void aSectorThatIsNotGivenBackIsAskedForSeldomAndForgottenOnceItIs() throws IOException {
         SimulatedEnvironment machine = SimulatedEnvironment.create(1);
         machine.files().setResidentReads(false);
-        try (Store store = Store.open(CheckedStore.DIRECTORY, StoreOptions.defaults(), machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, StoreOptions.defaults())) {
             for (int i = 0; i < 1000; i++) { // They fit into one segment. A full one would be deleted after the flush.
                 store.put(Integer.toString(i).getBytes(UTF_8), new byte[100], Durability.ACCEPTED);
             }
@@ -89,7 +89,7 @@ class ScrubTest {
             RandomGenerator random = Seeds.random(seed);
             SimulatedDisk disk = fixture.disk().copy();
             SimulatedEnvironment machine = SimulatedEnvironment.on(new SimulatedFileSystem(disk), seed);
-            try (Store store = Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment())) {
+            try (Store store = CheckedStore.openUnchecked(machine, Scenario.OPTIONS)) {
                 QuietStore.await(store);
                 store.scrub(); // What was read when the store was opened, and before, must not hide what happens now.
                 List<Path> paths = disk.paths().stream()
@@ -125,12 +125,12 @@ class ScrubTest {
     @Test
     void aFlippedBitIsFoundInLogThatTablesHoldSinceBeforeTheStart() throws IOException {
         SimulatedEnvironment machine = SimulatedEnvironment.create(1);
-        try (Store store = Store.open(CheckedStore.DIRECTORY, StoreOptions.defaults(), machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, StoreOptions.defaults())) {
             store.put("k".getBytes(UTF_8), new byte[2000]);
             store.flush();
         }
         SimulatedDisk disk = machine.files().disk();
-        try (Store store = Store.open(CheckedStore.DIRECTORY, StoreOptions.defaults(), machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, StoreOptions.defaults())) {
             Path log = disk.paths().stream()
                     .filter(path -> path.toString().endsWith(".log") && belongs(store, path))
                     .findFirst()
@@ -160,7 +160,7 @@ class ScrubTest {
                 disk.flipBit(path, 8L * (FileHeader.BYTES + 20));
             }
         }
-        try (Store store = Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, Scenario.OPTIONS)) {
             List<String> errors = new ArrayList<>();
             fixture.model().range(KeyRange.all(), Order.ASCENDING).forEach(entry -> {
                 try {
@@ -185,7 +185,7 @@ class ScrubTest {
     void aDamageIsUnknownUntilAReadMeetsIt() throws IOException {
         SimulatedEnvironment machine = SimulatedEnvironment.create(1);
         byte[] key = "key".getBytes(UTF_8);
-        try (Store store = Store.open(CheckedStore.DIRECTORY, StoreOptions.defaults(), machine.environment())) {
+        try (Store store = CheckedStore.openUnchecked(machine, StoreOptions.defaults())) {
             store.put(key, new byte[10]);
             store.flush();
         }

@@ -28,7 +28,7 @@ class SmallDiskTest {
     private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
 
     private Store open() {
-        return Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
+        return CheckedStore.openUnchecked(machine, OPTIONS);
     }
 
     private static byte[] key(int i) {

@@ -3,6 +3,7 @@ package dev.varve.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -40,7 +41,7 @@ class TableRangesFaultsTest {
     private TableInfo write() throws IOException {
         files.createDirectories(DIRECTORY);
         try (StoreFile file = files.create(DIRECTORY.resolve(new FileName(FileKind.TABLE, 7).toString()))) {
-            return new TableWriter(file, STORE, 7, new SegmentSet(), Codec.LZ4)
+            return new TableWriter(file, STORE, 7, new SegmentSet(), Codec.LZ4, ClusterLevel.HIGHEST)
                     .finish(RangeTombstones.of(IntStream.rangeClosed(1, 10_000)
                             .mapToObj(
                                     i -> new RangeTombstones.Fragment(key(2 * i), key(2 * i + 1), new long[] {2L * i}))

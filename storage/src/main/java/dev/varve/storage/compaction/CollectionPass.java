@@ -10,11 +10,11 @@ import java.util.stream.Collectors;
  * Measures the progress of a pass of collection.
  *
  * <p>After random writes every table points to every victim. So the files grow throughout a pass, by its copies, and
- * all victims are deleted at its end. Judged by the size of the files, collection would seem to fall behind while it
- * advances, and writers would be slowest just before the end. The debt therefore leaves out the part of each victim
- * that the pass has dealt with.
+ * a victim is deleted only when all tables have been rewritten. Judged by the size of the files, collection would seem
+ * to fall behind while it advances, and writers would be slowest just before the end. The debt therefore leaves out the
+ * part of each victim that the pass has dealt with.
  *
- * @param referencedAtStart the bytes of each victim to which tables pointed at the start, by segment id
+ * @param referencedAtStart the bytes of each victim to which tables pointed when it became a victim, by segment id
  */
 public record CollectionPass(Map<Long, Long> referencedAtStart) {
 
@@ -28,12 +28,12 @@ public record CollectionPass(Map<Long, Long> referencedAtStart) {
     private static final int ROOM_FACTOR = 2;
 
     /**
-     * Starts a pass.
+     * Returns the pass with these victims. Those that this one has keep their progress.
      *
      * @param roomBytes the free space of the disk
      * @return {@link #NONE} if the disk has so little space that only the real size of the files may count
      */
-    public static CollectionPass start(Set<Long> victims, List<Collectable> segments, SpaceUse use, long roomBytes) {
+    public CollectionPass with(Set<Long> victims, List<Collectable> segments, SpaceUse use, long roomBytes) {
         long victimBytes = segments.stream()
                 .filter(segment -> victims.contains(segment.id()))
                 .mapToLong(Collectable::sizeBytes)
@@ -42,7 +42,9 @@ public record CollectionPass(Map<Long, Long> referencedAtStart) {
                 ? NONE
                 : new CollectionPass(victims.stream()
                         .collect(Collectors.toUnmodifiableMap(
-                                id -> id, id -> use.referenced().getOrDefault(id, 0L))));
+                                id -> id,
+                                id -> referencedAtStart.getOrDefault(
+                                        id, use.referenced().bytesIn(id)))));
     }
 
     /** Returns the bytes of the remaining victims that the pass has dealt with. */
@@ -51,7 +53,7 @@ public record CollectionPass(Map<Long, Long> referencedAtStart) {
         for (Collectable segment : segments) {
             long atStart = referencedAtStart.getOrDefault(segment.id(), 0L);
             if (atStart > 0) {
-                double left = (double) use.referenced().getOrDefault(segment.id(), 0L) / atStart;
+                double left = (double) use.referenced().bytesIn(segment.id()) / atStart;
                 done += segment.sizeBytes() * Math.max(0, 1 - left);
             }
         }

@@ -6,7 +6,9 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,8 +25,11 @@ import org.jspecify.annotations.Nullable;
  * {@value #ROOM} of the live data.
  * </ul>
  *
- * <p>Then one table after another that points to a victim is rewritten without such pointers. A victim is deleted when
- * no table points to it.
+ * <p>Then one table after another that points to a victim is rewritten without such pointers, the oldest first. A
+ * victim is deleted when no table points to it.
+ *
+ * <p>While writers keep the files large, the pass takes further victims as it goes, and so never ends. Each victim is
+ * deleted one round of the tables after it was taken. So space is freed evenly, and not all at the end.
  *
  * <p>Passes are large for two reasons. With few victims in each pass, the index would be rewritten over and over, just
  * when collection is behind. And large passes leave fewer overlapping runs of value segments.
@@ -40,11 +45,25 @@ public final class CollectionPicker {
     /** Upper limit of the files' size, as a multiple of the live data. */
     static final double BOUND = 1.5;
 
-    static final double BEGIN = 1.4;
+    /** A pass starts when the files are likely this multiple of the live data. */
+    static final double BEGIN = 1.25;
+
+    /** It also starts when they may be this multiple, since nothing estimates what range tombstones hide. */
+    static final double BEGIN_AT_MOST = 1.4;
+
     static final double END = 1.0;
 
     /** A pass may always move this part of the live data. */
     static final double ROOM = 0.17;
+
+    /**
+     * A pass takes further victims until this part of the live data is left to move. The average victim is half done,
+     * so each round of the tables then moves {@link #ROOM}.
+     */
+    private static final double REFILL_TO = ROOM / 2;
+
+    /** It takes them when only this part is left. Each time, all tables must be searched for pointers again. */
+    private static final double REFILL_FROM = REFILL_TO * 7 / 8;
 
     /** From this multiple of the live data on, writers are slowed. */
     static final double DEBT_FROM = 1.4;
@@ -97,58 +116,103 @@ public final class CollectionPicker {
      *
      * @param levels the tables of each level: level 0 newest first, the others by key
      * @param segments the segments that may be collected
-     * @param otherBytes bytes of the other segments
+     * @param use the space use, with these segments
      * @param begun the victims of the current pass
      * @param most largest number of victims for a new pass; 0 if none may start. 1 means that disk space is scarce, so
      *     that any saving is worth a pass
      * @param held ids of tables that must stay as they are
-     * @param hiding further facts about the tables
      * @return null if there is nothing to do
      */
     public @Nullable CollectionStep pick(
             List<List<TableInfo>> levels,
             List<Collectable> segments,
-            long otherBytes,
+            SpaceUse use,
             Set<Long> begun,
             int most,
             Set<Long> held,
-            SpaceUse.Hiding hiding) {
-        Set<Long> there = segments.stream().map(Collectable::id).collect(Collectors.toSet());
-        there.retainAll(begun);
-        CollectionStep going = next(levels, there, held);
+            TableFacts facts) {
+        long live = use.liveBytes() - use.hiddenBytes();
+        long likelyLive = use.liveBytes() - use.likelyHiddenBytes();
+        Victims victims = new Victims(use, segments, begun);
+        if (most != 1
+                && !victims.ids.isEmpty()
+                && victims.filesAfter > BEGIN * likelyLive
+                && victims.moved < REFILL_FROM * live) {
+            victims.take(END * live, REFILL_TO * live, Integer.MAX_VALUE);
+        }
+        CollectionStep going = next(levels, victims.ids, held, facts);
         if (going != null || most == 0) {
             return going;
         }
-        SpaceUse use = SpaceUse.of(levels, segments, otherBytes, hiding, table -> 1);
-        long live = use.liveBytes() - use.hiddenBytes();
-        long limit = (long) (most == 1 ? live : BEGIN * live);
+        long limit = (long) (most == 1 ? live : Math.min(BEGIN * likelyLive, BEGIN_AT_MOST * live));
         if (use.fileBytes() <= limit || use.fileBytes() - live < leastBytes) {
             return null;
         }
-        CollectionStep begin = next(levels, victims(use, segments, live, most), held);
-        return begin != null ? begin : stalest(levels, held, hiding);
+        // Hidden entries make some segments look fuller than others. Dropping them costs less than wrong victims.
+        boolean isObscure = 2 * use.likelyHiddenBytes() > use.fileBytes() - use.liveBytes();
+        CollectionStep probe = most > 1 && isObscure ? stalest(levels, held, facts) : null;
+        if (probe != null) {
+            return probe;
+        }
+        victims = new Victims(use, segments, Set.of());
+        victims.take(END * live, Math.max(BOUND * live - use.fileBytes(), ROOM * live), most);
+        CollectionStep begin = next(levels, victims.ids, held, facts);
+        return begin != null ? begin : stalest(levels, held, facts);
     }
 
-    private static Set<Long> victims(SpaceUse use, List<Collectable> segments, long live, int most) {
-        double ratio = compression(segments);
-        double excess = use.fileBytes() - END * live;
-        double room = Math.max(BOUND * live - use.fileBytes(), ROOM * live);
-        Set<Long> victims = new HashSet<>();
-        List<Collectable> byDeadPart = segments.stream()
-                .filter(segment -> use.dead(segment) >= LEAST_DEAD * segment.sizeBytes())
-                .sorted(Comparator.comparingDouble(segment -> -(double) use.dead(segment) / segment.sizeBytes()))
-                .toList();
-        for (Collectable segment : byDeadPart) {
-            boolean compressed = segment.originalBytes() > segment.sizeBytes();
-            double moved = (segment.sizeBytes() - use.dead(segment)) * (compressed ? 1 : ratio);
-            if (!victims.isEmpty() && (excess <= 0 || moved > room || victims.size() >= most)) {
-                break;
-            }
-            victims.add(segment.id());
-            excess -= segment.sizeBytes() - moved;
-            room -= moved;
+    /** The victims of a pass, and what it has left to do. */
+    private static final class Victims {
+
+        private final SpaceUse use;
+        private final List<Collectable> segments;
+        private final double ratio;
+        final Set<Long> ids = new HashSet<>();
+
+        /** The expected size of the values that are left to move. */
+        double moved;
+
+        /** The size of the files once the victims are deleted. */
+        double filesAfter;
+
+        Victims(SpaceUse use, List<Collectable> segments, Set<Long> begun) {
+            this.use = use;
+            // The others only wait for their deletion.
+            this.segments = segments.stream()
+                    .filter(segment -> use.referenced().bytesIn(segment.id()) > 0)
+                    .toList();
+            this.ratio = compression(segments);
+            this.filesAfter = use.fileBytes();
+            this.segments.stream()
+                    .filter(segment -> begun.contains(segment.id()))
+                    .forEach(this::add);
         }
-        return victims;
+
+        /** Takes the segments with the largest dead part, until one of the limits is reached, but at least one. */
+        void take(double filesMin, double movedMax, int most) {
+            List<Collectable> byDeadPart = segments.stream()
+                    .filter(segment ->
+                            !ids.contains(segment.id()) && use.dead(segment) >= LEAST_DEAD * segment.sizeBytes())
+                    .sorted(Comparator.comparingDouble(segment -> -(double) use.dead(segment) / segment.sizeBytes()))
+                    .toList();
+            for (Collectable segment : byDeadPart) {
+                if (!ids.isEmpty()
+                        && (filesAfter <= filesMin || moved + moved(segment) > movedMax || ids.size() >= most)) {
+                    break;
+                }
+                add(segment);
+            }
+        }
+
+        private void add(Collectable segment) {
+            ids.add(segment.id());
+            moved += moved(segment);
+            filesAfter -= segment.sizeBytes() - moved(segment);
+        }
+
+        private double moved(Collectable segment) {
+            boolean compressed = segment.originalBytes() > segment.sizeBytes();
+            return (segment.sizeBytes() - use.dead(segment)) * (compressed ? 1 : ratio);
+        }
     }
 
     /**
@@ -162,9 +226,9 @@ public final class CollectionPicker {
      * @return null if the gain is too small
      */
     public static @Nullable CollectionStep pickAfterSplit(
-            List<List<TableInfo>> levels, List<Collectable> inherited, SpaceUse use, SpaceUse.Hiding hiding) {
+            List<List<TableInfo>> levels, List<Collectable> inherited, SpaceUse use, TableFacts facts) {
         Compaction trimmed =
-                trimmed(levels, inherited.stream().map(Collectable::id).collect(Collectors.toSet()), hiding);
+                trimmed(levels, inherited.stream().map(Collectable::id).collect(Collectors.toSet()), facts);
         if (trimmed != null) { // Only afterwards the tables show how much of each segment is dead.
             return new CollectionStep(Set.of(), trimmed);
         }
@@ -184,18 +248,18 @@ public final class CollectionPicker {
                 break;
             }
         }
-        return next(levels, victims, Set.of());
+        return next(levels, victims, Set.of(), facts);
     }
 
     /** Rewrites a table that points to some segments, and of which range tombstones hide much. */
-    private static @Nullable Compaction trimmed(
-            List<List<TableInfo>> levels, Set<Long> segments, SpaceUse.Hiding hiding) {
+    private static @Nullable Compaction trimmed(List<List<TableInfo>> levels, Set<Long> segments, TableFacts facts) {
+        Predicate<TableInfo> points = facts.pointsInto(segments);
         for (int level = 0; level < levels.size(); level++) {
             for (TableInfo table : levels.get(level)) {
-                double covered = SpaceUse.covering(levels, level, table, hiding).stream()
-                        .mapToDouble(upper -> table.sizeBytes() < SMALL_TABLE_BYTES ? 1 : hiding.covered(table, upper))
+                double covered = SpaceUse.covering(levels, level, table, facts).stream()
+                        .mapToDouble(upper -> table.sizeBytes() < SMALL_TABLE_BYTES ? 1 : facts.covered(table, upper))
                         .sum();
-                if (hiding.released(table) + covered >= LEAST_DEAD && pointsTo(table, segments)) {
+                if (facts.released(table) + covered >= LEAST_DEAD && points.test(table)) {
                     return level == 0 ? CompactionPicker.young(levels, Set.of()) : Compaction.rewriting(level, table);
                 }
             }
@@ -217,7 +281,7 @@ public final class CollectionPicker {
             List<List<TableInfo>> levels,
             List<Collectable> segments,
             SpaceUse use,
-            SpaceUse.Hiding hiding,
+            TableFacts facts,
             ColdLog cold,
             boolean started) {
         List<Collectable> worthwhile = segments.stream()
@@ -234,19 +298,19 @@ public final class CollectionPicker {
             return null;
         }
         // Hidden entries go first. Only then the tables show how much of each segment is dead.
-        CollectionStep first = use.likelyHiddenBytes() >= REST_END * begin ? stalest(levels, Set.of(), hiding) : null;
+        CollectionStep first = use.likelyHiddenBytes() >= REST_END * begin ? stalest(levels, Set.of(), facts) : null;
         return first != null || gain < REST_END * begin
                 ? first
-                : next(levels, victimsAtRest(worthwhile, use, cold, spare), Set.of());
+                : next(levels, victimsAtRest(worthwhile, use, cold, spare), Set.of(), facts);
     }
 
     /**
      * The first segments whose values fit into the spare space, even uncompressed. Their copies keep the files below
-     * {@value #BEGIN} times the live data, so that writers who interrupt the pass are not slowed.
+     * {@value #DEBT_FROM} times the live data, so that writers who interrupt the pass are not slowed.
      */
     private static Set<Long> victimsAtRest(List<Collectable> segments, SpaceUse use, ColdLog cold, long spareBytes) {
         long live = use.liveBytes() - use.likelyHiddenBytes();
-        double room = Math.max(BEGIN * live - use.fileBytes(), ROOM * live);
+        double room = Math.max(DEBT_FROM * live - use.fileBytes(), ROOM * live);
         long spare = spareBytes;
         Set<Long> victims = new HashSet<>();
         for (Collectable segment : segments) {
@@ -303,26 +367,31 @@ public final class CollectionPicker {
         return original == 0 ? 1 : (double) size / original;
     }
 
-    /** The next rewrite that removes pointers to victims: level 0 first, then from the last level upwards, by key. */
-    private static @Nullable CollectionStep next(List<List<TableInfo>> levels, Set<Long> victims, Set<Long> held) {
-        if (levels.getFirst().stream().anyMatch(table -> pointsTo(table, victims))) {
-            Compaction young = CompactionPicker.young(levels, held);
-            if (young != null) {
-                return new CollectionStep(victims, young);
-            }
+    /** The next rewrite that removes pointers to victims: level 0 first, then the table that was written first. */
+    private static @Nullable CollectionStep next(
+            List<List<TableInfo>> levels, Set<Long> victims, Set<Long> held, TableFacts facts) {
+        if (victims.isEmpty()) {
+            return null;
         }
-        for (int level = levels.size() - 1; level > 0; level--) {
-            for (TableInfo table : levels.get(level)) {
-                if (pointsTo(table, victims) && !held.contains(table.id())) {
-                    return new CollectionStep(victims, Compaction.rewriting(level, table));
-                }
-            }
+        Predicate<TableInfo> points = facts.pointsInto(victims);
+        Compaction young = CompactionPicker.young(levels, held);
+        if (young != null
+                && levels.getFirst().stream()
+                        .filter(table -> !held.contains(table.id()))
+                        .anyMatch(points)) {
+            return new CollectionStep(victims, young);
         }
-        return null;
-    }
-
-    private static boolean pointsTo(TableInfo table, Set<Long> victims) {
-        return table.segmentBytes().keySet().stream().anyMatch(victims::contains);
+        return IntStream.range(1, levels.size())
+                .boxed()
+                .flatMap(level -> levels.get(level).stream()
+                        .filter(table -> !held.contains(table.id()))
+                        .map(table -> Compaction.rewriting(level, table)))
+                .sorted(Comparator.comparingLong(
+                        step -> facts.sequence(step.upper().getFirst())))
+                .filter(step -> points.test(step.upper().getFirst()))
+                .findFirst()
+                .map(step -> new CollectionStep(victims, step))
+                .orElse(null);
     }
 
     /** Rewrites the table with the largest part that may be hidden. */
@@ -332,8 +401,9 @@ public final class CollectionPicker {
         double most = 0;
         for (int level = 0; level < levels.size(); level++) {
             for (TableInfo table : levels.get(level)) {
-                double share = SpaceUse.hiddenShare(levels, level, table, hiding);
-                boolean worthwhile = !table.segmentBytes().isEmpty() || hiding.released(table) > 0;
+                double spent = SpaceUse.spentShare(levels, level, table, hiding);
+                double share = Math.max(spent, SpaceUse.hiddenShare(levels, level, table, hiding));
+                boolean worthwhile = table.pointedBytes() > 0 || hiding.released(table) > 0 || spent > 0;
                 if (share > most && worthwhile && !held.contains(table.id())) {
                     Compaction candidate =
                             level == 0 ? CompactionPicker.young(levels, held) : Compaction.rewriting(level, table);

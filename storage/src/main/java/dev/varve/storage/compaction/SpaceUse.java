@@ -1,5 +1,6 @@
 package dev.varve.storage.compaction;
 
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -9,7 +10,7 @@ import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The disk space of a store and the part of it that is live, computed from the metadata of its tables. Immutable.
+ * The disk space of a store and the part of it that is live, computed from the manifest. Immutable.
  *
  * <p>Live bytes are counted before compression, the bytes of files as they are. So compression makes room.
  *
@@ -25,7 +26,7 @@ import java.util.function.ToDoubleFunction;
  * @param referenced number of bytes that tables point to, by segment id
  */
 public record SpaceUse(
-        long fileBytes, long liveBytes, long hiddenBytes, long likelyHiddenBytes, Map<Long, Long> referenced) {
+        long fileBytes, long liveBytes, long hiddenBytes, long likelyHiddenBytes, SegmentBytes referenced) {
 
     /**
      * A segment that may be collected.
@@ -36,8 +37,10 @@ public record SpaceUse(
      */
     public record Collectable(long id, long sizeBytes, long originalBytes) {
 
-        private double expansion() {
-            return sizeBytes == 0 ? 1 : Math.max(1, (double) originalBytes / sizeBytes);
+        /** The size without compression of the frames to which tables point. */
+        public long liveBytes(SegmentBytes referenced) {
+            double expansion = sizeBytes == 0 ? 1 : Math.max(1, (double) originalBytes / sizeBytes);
+            return (long) (referenced.bytesIn(id) * expansion);
         }
     }
 
@@ -55,6 +58,11 @@ public record SpaceUse(
             return 0;
         }
 
+        /** The lowest revision that is read, or may be read later. */
+        default long oldestRead() {
+            return 0;
+        }
+
         /** Upper limit of the part of the table that the range tombstones of a table above it cover, 0 to 1. */
         default double covered(TableInfo table, TableInfo upper) {
             return 1;
@@ -65,6 +73,7 @@ public record SpaceUse(
      * Computes the space use.
      *
      * @param levels the tables of each level
+     * @param referenced number of bytes that they point to, by segment id
      * @param segments the segments that may be collected
      * @param otherBytes bytes of the other segments, which count as live
      * @param hiding further facts about the tables
@@ -72,42 +81,36 @@ public record SpaceUse(
      */
     public static SpaceUse of(
             List<List<TableInfo>> levels,
+            SegmentBytes referenced,
             List<Collectable> segments,
             long otherBytes,
             Hiding hiding,
             ToDoubleFunction<TableInfo> overwriting) {
-        Map<Long, Long> referenced = new HashMap<>();
-        long tableBytes = 0;
-        for (List<TableInfo> tables : levels) {
-            for (TableInfo table : tables) {
-                tableBytes += table.sizeBytes();
-                table.segmentBytes().forEach((id, bytes) -> referenced.merge(id, bytes, Long::sum));
-            }
-        }
+        long tableBytes = levels.stream().mapToLong(Compaction::sizeBytes).sum();
         long files = tableBytes + otherBytes;
-        long live = tableBytes + otherBytes;
-        Map<Long, Double> expansions = new HashMap<>();
+        long liveValues = 0;
         for (Collectable segment : segments) {
             files += segment.sizeBytes();
-            live += (long) (referenced.getOrDefault(segment.id(), 0L) * segment.expansion());
-            expansions.put(segment.id(), segment.expansion());
+            liveValues += segment.liveBytes(referenced);
         }
+        // A byte that a table points to stands for so many live bytes that can be collected, on average.
+        double weight = (double) liveValues / Math.max(1, referenced.total());
         double hidden = 0;
         double likelyHidden = 0;
         Map<Long, Double> hits = hits(levels, overwriting);
         for (int level = 0; level < levels.size(); level++) {
             for (TableInfo table : levels.get(level)) {
-                double bytes = 0;
-                for (Map.Entry<Long, Long> use : table.segmentBytes().entrySet()) {
-                    bytes += use.getValue() * expansions.getOrDefault(use.getKey(), 0.0);
-                }
+                double bytes = table.pointedBytes() * weight;
                 double released = hiding.released(table);
-                double likely = likelyHiddenShare(levels, level, table, hiding.regarded(table), hits);
-                hidden += bytes * hiddenShare(levels, level, table, hiding) + released * table.sizeBytes();
-                likelyHidden += bytes * Math.max(released, likely) + released * table.sizeBytes();
+                double ownBytes = Math.max(released, spentShare(levels, level, table, hiding)) * table.sizeBytes();
+                double most = hiddenShare(levels, level, table, hiding);
+                double likely = Math.min(most, likelyHiddenShare(levels, level, table, hiding.regarded(table), hits));
+                hidden += bytes * most + ownBytes;
+                likelyHidden += bytes * Math.max(released, likely) + ownBytes;
             }
         }
-        return new SpaceUse(files, live, (long) hidden, (long) likelyHidden, Map.copyOf(referenced));
+        return new SpaceUse(
+                files, tableBytes + otherBytes + liveValues, (long) hidden, (long) likelyHidden, referenced);
     }
 
     /**
@@ -122,6 +125,18 @@ public record SpaceUse(
                 .mapToDouble(upper -> hiding.covered(table, upper))
                 .sum();
         return Math.min(1, hiding.released(table) + later + ranges);
+    }
+
+    /**
+     * The part of a table of mostly tombstones that hides nothing any more, since collection has emptied the tables
+     * below. A rewrite drops all these tombstones.
+     */
+    static double spentShare(List<List<TableInfo>> levels, int level, TableInfo table, Hiding hiding) {
+        boolean isSpent = level > 0
+                && 2 * table.tombstones() > table.entries()
+                && table.maxRevision() <= hiding.oldestRead()
+                && !CompactionPicker.overlapsBelow(level, table, levels);
+        return isSpent ? (double) table.tombstones() / table.entries() : 0;
     }
 
     /** The tables above a table whose range tombstones may hide entries of it. */
@@ -211,6 +226,6 @@ public record SpaceUse(
 
     /** Number of bytes of a segment to which no table points. */
     long dead(Collectable segment) {
-        return Math.max(0, segment.sizeBytes() - referenced.getOrDefault(segment.id(), 0L));
+        return Math.max(0, segment.sizeBytes() - referenced.bytesIn(segment.id()));
     }
 }

@@ -9,6 +9,7 @@ import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.RangeTombstoneBlock;
 import dev.varve.storage.index.RangeTombstones.Fragment;
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableWriter;
 import dev.varve.storage.io.FileDeleter;
@@ -24,8 +25,11 @@ import java.io.InterruptedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,6 +49,7 @@ public final class TableMerger {
     private final Path directory;
     private final StoreId storeId;
     private final LongSupplier ids;
+    private final IntSupplier clusterLevel;
     private final SegmentSet segments;
     private final ValueSegments values;
     private final int inlineBytesMax;
@@ -52,6 +57,7 @@ public final class TableMerger {
 
     /**
      * @param ids draws the id of a new file
+     * @param clusterLevel returns the level of the store, which limits the version of new tables
      * @param segments the segments that entries point to
      * @param values creates the value segments for moved values
      * @param inlineBytesMax largest value that a table stores inline
@@ -64,6 +70,7 @@ public final class TableMerger {
             Path directory,
             StoreId storeId,
             LongSupplier ids,
+            IntSupplier clusterLevel,
             SegmentSet segments,
             ValueSegments values,
             int inlineBytesMax,
@@ -73,6 +80,7 @@ public final class TableMerger {
         this.directory = directory;
         this.storeId = storeId;
         this.ids = ids;
+        this.clusterLevel = clusterLevel;
         this.segments = segments;
         this.values = values;
         this.inlineBytesMax = inlineBytesMax;
@@ -122,7 +130,7 @@ public final class TableMerger {
             List<TableInfo> written = tables.written.stream()
                     .map(table -> table.withOld(oldPerMille))
                     .toList();
-            return new MergeResult(written, moved, mover.movedBytes(), mover.unreadable());
+            return new MergeResult(written, tables.pointers, moved, mover.movedBytes(), mover.unreadable());
         } catch (IOException | RuntimeException | Error e) {
             mover.abandon();
             tables.abandon();
@@ -218,6 +226,7 @@ public final class TableMerger {
         private final FragmentCursor ranges;
         private final FragmentCursor measured;
         private final List<TableInfo> written = new ArrayList<>();
+        private final Map<Long, SegmentBytes> pointers = new HashMap<>();
         private @Nullable Table output;
 
         /** The first key that the current table may have. */
@@ -291,6 +300,7 @@ public final class TableMerger {
                 Table last = output();
                 output = null;
                 written.add(last.finish(all, begin, end));
+                pointers.put(last.id, last.writer.segmentBytes());
             }
             begin = end == null ? begin : end;
             rangeBytes = 0;
@@ -314,7 +324,7 @@ public final class TableMerger {
 
         Table(Codec codec) throws IOException {
             try {
-                this.writer = new TableWriter(file, storeId, id, segments, codec);
+                this.writer = new TableWriter(file, storeId, id, segments, codec, clusterLevel.getAsInt());
             } catch (IOException | RuntimeException | Error e) {
                 abandon();
                 throw e;

@@ -33,9 +33,9 @@ import java.util.function.BooleanSupplier;
  * deleted.
  *
  * <p>Entries arrive in key order, but a segment of the log has its values in the order of their writes. So the mover
- * collects a batch of entries, reads their values in the order of their positions, with one read for neighbours, and
- * then writes values and entries in key order. A batch takes up to {@value #BATCH_BYTES} bytes of keys and values, or
- * one value if that is larger, and {@value #BATCH_ENTRIES} entries. Not thread-safe.
+ * collects a batch of entries, reads their values in the order of their positions, with one read for neighbours and
+ * many reads at once, and then writes values and entries in key order. A batch takes up to {@value #BATCH_BYTES} bytes
+ * of keys and values, or one value if that is larger, and {@value #BATCH_ENTRIES} entries. Not thread-safe.
  */
 final class ValueMover {
 
@@ -47,7 +47,10 @@ final class ValueMover {
     private static final int LARGE_BYTES = READ_BYTES / 2;
 
     /** Reading a gap of this size costs less than another read. */
-    private static final int GAP_BYTES = 16 << 10;
+    private static final int GAP_BYTES = 4 << 10;
+
+    /** So many reads are announced ahead. A device needs many at once for its full rate. */
+    static final int READS_AHEAD = 128;
 
     private final SegmentSet segments;
     private final ValueRunWriter run;
@@ -107,7 +110,6 @@ final class ValueMover {
         for (long id : victims) {
             Segment victim = segments.find(id);
             if (victim != null) {
-                victim.expectPiecewiseReads();
                 this.victims.set(victim.number());
             }
         }
@@ -155,12 +157,7 @@ final class ValueMover {
     private void pass() throws IOException {
         // The target may pause, or pass its turn to another merge. So the memory is released before.
         try (var _ = segments.awaitMemory(memoryBytes())) {
-            moving.sort(Comparator.comparingLong(row -> row.entry.position()));
-            for (int from = 0; from < moving.size(); ) {
-                int to = neighbours(moving, from);
-                read(moving.subList(from, to));
-                from = to;
-            }
+            readAll();
             for (Row row : batch) {
                 if (row.frame != NONE) {
                     MovedValue moved = run.add(row.frame);
@@ -176,6 +173,29 @@ final class ValueMover {
         batch.clear();
         moving.clear();
         batchBytes = 0;
+    }
+
+    private void readAll() {
+        moving.sort(Comparator.comparingLong(row -> row.entry.position()));
+        List<List<Row>> reads = new ArrayList<>();
+        for (int from = 0; from < moving.size(); from += reads.getLast().size()) {
+            reads.add(moving.subList(from, neighbours(moving, from)));
+        }
+        for (int next = 0, announced = 0; next < reads.size(); next++) {
+            for (; announced < Math.min(reads.size(), next + READS_AHEAD); announced++) {
+                List<Row> rows = reads.get(announced);
+                segment(rows).readAhead(start(rows), end(rows.getLast()) - start(rows));
+            }
+            read(reads.get(next));
+        }
+    }
+
+    private Segment segment(List<Row> rows) {
+        return segments.get(LogPosition.segmentNumber(rows.getFirst().entry.position()));
+    }
+
+    private static int start(List<Row> rows) {
+        return LogPosition.offset(rows.getFirst().entry.position());
     }
 
     /** Returns the size of the values to read, and of the buffer in which the largest one is compressed. */
@@ -220,9 +240,8 @@ final class ValueMover {
     }
 
     private void read(List<Row> rows) {
-        Segment segment =
-                segments.get(LogPosition.segmentNumber(rows.getFirst().entry.position()));
-        int from = LogPosition.offset(rows.getFirst().entry.position());
+        Segment segment = segment(rows);
+        int from = start(rows);
         try {
             long length = end(rows.getLast()) - from;
             segment.requireBytes(from, length);

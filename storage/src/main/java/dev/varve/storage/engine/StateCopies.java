@@ -47,7 +47,7 @@ final class StateCopies {
     HeldFiles hold(String name, boolean fresh) throws IOException {
         try (VersionEditor.Pinned pinned =
                 fresh ? pinFresh() : upkeep.background().editor().pin()) {
-            ManifestState held = pinned.state().shipped();
+            ManifestState held = upkeep.background().editor().shipped(pinned);
             log.seal(Set.copyOf(held.segments()));
             return HeldFiles.link(directory.environment(), deleter, directory.path(), name, held);
         }
@@ -56,7 +56,7 @@ final class StateCopies {
     /** Flushes, and links the checkpoint as the child of a split, which must be the last applied entry. */
     void linkChild(ManifestEdit.Split split, String member, ShardDirectories shards) throws IOException {
         try (VersionEditor.Pinned pinned = pinFresh()) {
-            ManifestState parent = pinned.state().shipped();
+            ManifestState parent = upkeep.background().editor().shipped(pinned);
             if (parent.madeCheckpoint().appliedIndex() != split.index()) {
                 throw new IllegalStateException("the checkpoint at entry "
                         + parent.madeCheckpoint().appliedIndex() + " is not the split at entry " + split.index());
@@ -78,7 +78,7 @@ final class StateCopies {
     /** Flushes, and lets the files of the checkpoint be linked. */
     void share(Linker linker) throws IOException {
         try (VersionEditor.Pinned pinned = pinFresh()) {
-            ManifestState shipped = pinned.state().shipped();
+            ManifestState shipped = upkeep.background().editor().shipped(pinned);
             log.seal(Set.copyOf(shipped.segments()));
             linker.link(new StoreCopy(directory.environment(), directory.path(), log.segments(), shipped));
         }

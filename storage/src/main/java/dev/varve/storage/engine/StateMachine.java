@@ -419,6 +419,7 @@ public final class StateMachine implements Closeable {
     /** Waits until no tables are due to be merged. */
     public void awaitMerged() throws IOException {
         upkeep.background().compactor().awaitMerged();
+        upkeep.background().editor().releaseAll();
     }
 
     /** Index of the last entry that has been applied, or that waits for the commit of its large write. */

@@ -84,13 +84,18 @@ public record FileHeader(FileKind kind, StoreId storeId, long fileId, long preal
         if (b.getInt(8) != name.kind().code() || b.getLong(32) != name.id()) {
             throw new CorruptionException(name.toString(), 8, "the header belongs to another file");
         }
-        int oldest = Short.toUnsignedInt(b.getShort(14));
-        if (oldest > name.kind().newestVersion()) {
+        if (oldestVersion(b) > name.kind().newestVersion()) {
             throw new UnsupportedVersionException(name + " needs a newer Varve: its format is version "
                     + Short.toUnsignedInt(b.getShort(12)) + ", this program reads up to version "
                     + name.kind().newestVersion());
         }
         return new FileHeader(name.kind(), new StoreId(b.getLong(16), b.getLong(24)), name.id(), b.getLong(40));
+    }
+
+    /** Returns the oldest version whose readers understand the file, from a header that was checked. */
+    public static int oldestVersion(ByteBuffer bytes) {
+        return Short.toUnsignedInt(
+                bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN).getShort(14));
     }
 
     /** Reads a header that must belong to the given store. */

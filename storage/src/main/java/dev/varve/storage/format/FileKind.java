@@ -4,8 +4,11 @@ package dev.varve.storage.format;
 public enum FileKind {
     /** A segment of the write-ahead log. */
     LOG(1, "log", 1, 1),
-    /** A sorted table. It has version 3 with deadlines, 4 with attributes, 5 with indexed deadlines, 6 with origins. */
-    TABLE(2, "table", 2, 6),
+    /**
+     * A sorted table. It has version 3 with deadlines, 4 with attributes, 5 with indexed deadlines, 6 with origins, and
+     * 7 if it names segments in groups.
+     */
+    TABLE(2, "table", 2, 7),
     /** A manifest. */
     MANIFEST(3, "manifest", 1, 1),
     /** The vote of a Raft node. */

@@ -47,8 +47,7 @@ record BlockAverages(long entries, long bytes, long unexplainedBytes) {
             }
         }
         double scale = (double) blocks / measured;
-        long pointedTo = info.bytesIn(info.segmentBytes().keySet());
-        long unexplained = Math.abs(Math.round(scale * sums.pointedTo) - pointedTo);
+        long unexplained = Math.abs(Math.round(scale * sums.pointedTo) - info.pointedBytes());
         return unexplained > TOLERANCE * scale * sums.bytes
                 ? uneven(entries)
                 : new BlockAverages(entries, Math.ceilDiv(sums.bytes, measured), unexplained);
@@ -63,7 +62,7 @@ record BlockAverages(long entries, long bytes, long unexplainedBytes) {
                     new BlockCursor(table.blocks().read(handle), table.blocks().name(), handle.offset());
             try {
                 for (boolean found = block.first(); found; found = block.next()) {
-                    IndexEntry entry = EntryCodec.get(block.payload(), table.segmentNumbers());
+                    IndexEntry entry = EntryCodec.get(block.payload(), table.segments());
                     int keyLength = block.keyLength() - IndexKey.prefixLength(block.keyBytes());
                     bytes += block.keyLength() + entry.valueLength();
                     pointedTo += entry.kind() == EntryKind.POINTER ? entry.frameBytes(keyLength) : 0;

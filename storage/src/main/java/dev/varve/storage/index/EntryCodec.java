@@ -22,17 +22,17 @@ import java.nio.ByteBuffer;
  * </pre>
  *
  * <p>Flags have the same bits as in frames. A pointer has the codec of the stored value. Pointers and inline values may
- * have a deadline, marks and an origin. The segment is a number in the table's dictionary. The checksum
+ * have a deadline, marks and an origin. The segment is given by its {@linkplain TableSegments name}. The checksum
  * is the plain checksum of the frame as it was logged, before any compression.
  */
 final class EntryCodec {
 
-    static final int MAX_FIXED_BYTES = 2 + 10 + 8 + 8 + 5 + 5 + 5 + 4 + 5;
+    static final int MAX_FIXED_BYTES = 2 + 10 + 8 + 8 + 10 + 5 + 5 + 4 + 5;
 
     private EntryCodec() {}
 
     /** Writes the payload. {@code segment} and {@code offset} are used for pointers only. */
-    static void put(ByteBuffer target, IndexEntry entry, int segment, int offset) {
+    static void put(ByteBuffer target, IndexEntry entry, long segment, int offset) {
         target.put(entry.kind()).put((byte) entry.flags());
         VarInt.put(target, entry.revision());
         if (entry.deadlineMicros() != 0) {
@@ -80,10 +80,10 @@ final class EntryCodec {
     /**
      * Reads a payload.
      *
-     * @param segments the numbers of segments in this process, by their number in the dictionary
+     * @param segments the segments of its table
      * @throws IllegalArgumentException or {@link java.nio.BufferUnderflowException} if the payload is malformed
      */
-    static IndexEntry get(ByteBuffer payload, int[] segments) {
+    static IndexEntry get(ByteBuffer payload, TableSegments segments) {
         byte kind = payload.get();
         int flags = payload.get();
         if (Frames.areUnsupported(flags, EntryKind.flags(kind))) {
@@ -95,13 +95,13 @@ final class EntryCodec {
         int marks = flags & Frames.MARKS;
         return switch (kind) {
             case EntryKind.POINTER -> {
-                int segment = VarInt.getInt(payload, segments.length - 1);
+                int segment = segments.number(VarInt.get(payload));
                 int offset = VarInt.getInt(payload, Integer.MAX_VALUE);
                 int length = VarInt.getInt(payload, Integer.MAX_VALUE);
                 int checksum = payload.getInt();
                 int codec = flags & Frames.CODEC_MASK;
                 int stored = codec == Frames.NO_CODEC ? length : VarInt.getInt(payload, length);
-                long position = LogPosition.of(segments[segment], offset);
+                long position = LogPosition.of(segment, offset);
                 byte bits = (byte) (codec | marks);
                 yield new IndexEntry(kind, revision, position, length, checksum, null, bits, stored, deadline, origin);
             }

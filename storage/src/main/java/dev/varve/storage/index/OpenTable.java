@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param blocks its file
  * @param footer its footer
- * @param segmentNumbers the numbers of segments in this process, by their number in the table's dictionary
+ * @param segments the segments to which it points
  * @param ranges its {@link RangeTombstoneBlock}; null if it has none
  * @param revisions place of its {@link RevisionGroups}; null if it has none
  * @param deadlines a footer with the root and the levels of its tree of deadlines; null if it has none
@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
 record OpenTable(
         BlockFile blocks,
         TableFooter footer,
-        int[] segmentNumbers,
+        TableSegments segments,
         @Nullable PagedBlock ranges,
         @Nullable BlockHandle revisions,
         @Nullable TableFooter deadlines) {
 
     /** Returns the tree of deadlines as a table whose data blocks have the records. */
     OpenTable deadlineTree() {
-        return new OpenTable(blocks, Objects.requireNonNull(deadlines), segmentNumbers, null, null, null);
+        return new OpenTable(blocks, Objects.requireNonNull(deadlines), segments, null, null, null);
     }
 }

@@ -223,7 +223,7 @@ final class TableCursor implements IndexCursor {
     public IndexEntry entry() throws CorruptionException, UnsupportedVersionException {
         check();
         try {
-            return EntryCodec.get(data.payload(), table.segmentNumbers());
+            return EntryCodec.get(data.payload(), table.segments());
         } catch (IllegalArgumentException | BufferUnderflowException e) {
             throw data.damagedEntry(String.valueOf(e.getMessage()));
         }

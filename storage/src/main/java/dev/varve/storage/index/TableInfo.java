@@ -1,8 +1,5 @@
 package dev.varve.storage.index;
 
-import java.util.Map;
-import java.util.Set;
-
 /**
  * The metadata of a table that are known without opening it. The manifest stores them; the table repeats them for
  * tools.
@@ -17,7 +14,7 @@ import java.util.Set;
  *     this is its end key, which may be the smallest key of the next table
  * @param minRevision lowest revision of an entry or range tombstone
  * @param maxRevision highest revision of an entry or range tombstone
- * @param segmentBytes number of bytes of frames that its entries point to, for each segment
+ * @param pointedBytes number of bytes of frames that its entries point to
  * @param oldPerMille approximate part of its keys and values, in bytes, that was kept only for readers of older
  *     revisions when the table was written: 0 to 1000. Only the manifest stores it
  * @param rows number of entries that are rows of collections. Only the manifest stores it
@@ -33,7 +30,7 @@ public record TableInfo(
         byte[] largestKey,
         long minRevision,
         long maxRevision,
-        SegmentBytes segmentBytes,
+        long pointedBytes,
         int oldPerMille,
         long rows,
         DeadlineSpan deadlines) {
@@ -48,7 +45,7 @@ public record TableInfo(
             byte[] largestKey,
             long minRevision,
             long maxRevision,
-            Map<Long, Long> segmentBytes) {
+            long pointedBytes) {
         this(
                 id,
                 sizeBytes,
@@ -59,7 +56,7 @@ public record TableInfo(
                 largestKey,
                 minRevision,
                 maxRevision,
-                SegmentBytes.copyOf(segmentBytes),
+                pointedBytes,
                 0,
                 0,
                 DeadlineSpan.NONE);
@@ -77,14 +74,9 @@ public record TableInfo(
                 largestKey,
                 minRevision,
                 maxRevision,
-                segmentBytes,
+                pointedBytes,
                 perMille,
                 rows,
                 deadlines);
-    }
-
-    /** Number of bytes of frames that its entries point to in the given segments. */
-    public long bytesIn(Set<Long> segments) {
-        return segmentBytes.sum(segments);
     }
 }

@@ -13,10 +13,7 @@ final class TableProperties {
     static final String MAX_REVISION = "revision.max";
     /** Lowest revision. */
     static final String MIN_REVISION = "revision.min";
-    /**
-     * The dictionary of segments. Segment n has its u64 id and the u64 number of bytes that the table points to at
-     * index n.
-     */
+    /** For each segment, its u64 id and the u64 number of bytes that the table points to. See {@link TableSegments}. */
     static final String SEGMENTS = "segments";
     /** Number of tombstones. */
     static final String TOMBSTONES = "tombstones";

@@ -44,9 +44,6 @@ public final class TableReader implements Closeable {
     /** The size of one read of a sample. Larger reads would mostly fetch blocks that the sample skips. */
     private static final int SAMPLE_PIECE_BYTES = 16 << 10;
 
-    /** Segment id and number of referenced bytes. */
-    private static final int DICTIONARY_ENTRY_BYTES = 16;
-
     private final FileSystem files;
     private final FileCache fileCache;
     private final Path path;
@@ -213,16 +210,16 @@ public final class TableReader implements Closeable {
             blocks.read(footerBytes, size - TableFooter.BYTES);
             TableFooter footer = TableFooter.decode(footerBytes.flip(), name, size);
             file.expectFrequentReads();
-            return readMeta(blocks, footer);
+            return readMeta(blocks, footer, FileHeader.oldestVersion(header));
         } catch (IOException | RuntimeException | Error e) {
             file.close();
             throw e;
         }
     }
 
-    private OpenTable readMeta(BlockFile file, TableFooter footer) throws IOException {
+    private OpenTable readMeta(BlockFile file, TableFooter footer, int version) throws IOException {
         BlockHandle filterBlock = null;
-        int[] numbers = null;
+        TableSegments segments = null;
         BlockHandle revisions = null;
         TableFooter deadlineTree = null;
         PagedBlock rangeBlock = null;
@@ -233,7 +230,7 @@ public final class TableReader implements Closeable {
             if (block.equals(TableFooter.BLOOM_FILTER)) {
                 filterBlock = handle(meta);
             } else if (block.equals(TableFooter.PROPERTIES)) {
-                numbers = dictionary(file, handle(meta));
+                segments = TableSegments.read(file, handle(meta), version, segmentNumbers);
             } else if (block.equals(TableFooter.NEWEST_REVISIONS)) {
                 revisions = handle(meta);
             } else if (block.equals(TableFooter.DEADLINES)) {
@@ -245,7 +242,7 @@ public final class TableReader implements Closeable {
                         name + " needs a newer Varve: it has a meta block named " + block);
             }
         }
-        if (filterBlock == null || numbers == null || (deadlineTree == null && deadlines.count() > 0)) {
+        if (filterBlock == null || segments == null || (deadlineTree == null && deadlines.count() > 0)) {
             throw new CorruptionException(name.toString(), footer.meta().offset(), "a meta block is missing");
         }
         if ((rangeBlock == null) != (info.rangeTombstones() == 0)) {
@@ -256,8 +253,9 @@ public final class TableReader implements Closeable {
                             + info.rangeTombstones());
         }
         readFilter(file, filterBlock);
-        filter.charge(rangeBlock == null ? 0 : rangeBlock.residentBytes());
-        return new OpenTable(file, footer, numbers, rangeBlock, revisions, deadlineTree);
+        filter.charge(
+                (long) Long.BYTES * segments.groups().length + (rangeBlock == null ? 0 : rangeBlock.residentBytes()));
+        return new OpenTable(file, footer, segments, rangeBlock, revisions, deadlineTree);
     }
 
     private void readFilter(BlockFile file, BlockHandle handle) throws IOException {
@@ -275,24 +273,13 @@ public final class TableReader implements Closeable {
         }
     }
 
-    private int[] dictionary(BlockFile file, BlockHandle handle) throws IOException {
-        BlockCursor properties = new BlockCursor(file.read(handle), name, handle.offset());
-        byte[] key = TableProperties.SEGMENTS.getBytes(StandardCharsets.UTF_8);
-        if (!properties.seek(key, key.length)
-                || !Arrays.equals(properties.keyBytes(), 0, properties.keyLength(), key, 0, key.length)) {
-            throw new CorruptionException(name.toString(), handle.offset(), "the dictionary of segments is missing");
+    /** Reads how many bytes the table points to in each segment. Reads nothing if it has no pointers. */
+    public SegmentBytes segmentBytes() throws IOException {
+        if (info.pointedBytes() == 0) {
+            return SegmentBytes.NONE;
         }
-        ByteBuffer list = properties.payload();
-        if (list.remaining() % DICTIONARY_ENTRY_BYTES != 0) {
-            throw new CorruptionException(
-                    name.toString(), handle.offset(), "the dictionary of segments has " + list.remaining() + " bytes");
-        }
-        int[] numbers = new int[list.remaining() / DICTIONARY_ENTRY_BYTES];
-        for (int i = 0; i < numbers.length; i++) {
-            numbers[i] = segmentNumbers.applyAsInt(list.getLong());
-            list.getLong();
-        }
-        return numbers;
+        OpenTable table = load();
+        return table.segments().bytes(table.blocks());
     }
 
     private BlockHandle handle(BlockCursor index) throws CorruptionException {
@@ -347,7 +334,7 @@ public final class TableReader implements Closeable {
                         exact = found && access.nextVersion();
                     }
                     if (exact) {
-                        entry = EntryCodec.get(access.payload(), table.segmentNumbers());
+                        entry = EntryCodec.get(access.payload(), table.segments());
                     }
                     if (access.holds()) {
                         if (entry != null && KeyCache.replacesBlock(indexKey, entry)) {
@@ -615,7 +602,7 @@ public final class TableReader implements Closeable {
                     new BlockCursor(table.blocks().read(handle), table.blocks().name(), handle.offset());
             for (boolean found = block.first(); found; found = block.next()) {
                 byte[] key = Arrays.copyOf(block.keyBytes(), block.keyLength());
-                if (!examiner.isWhole(key, EntryCodec.get(block.payload(), table.segmentNumbers()))) {
+                if (!examiner.isWhole(key, EntryCodec.get(block.payload(), table.segments()))) {
                     damaged.add(KeyStretch.of(key));
                 }
             }

@@ -2,6 +2,7 @@ package dev.varve.storage.index;
 
 import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockHandle;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
@@ -18,10 +19,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -69,13 +67,12 @@ public final class TableWriter {
     private final StoreFile file;
     private final StoreId storeId;
     private final long id;
-    private final SegmentSet segments;
+    private final TableSegments.Builder segments;
     private final Codec codec;
     private final BlockBuilder data = new BlockBuilder(RESTART_INTERVAL);
     private final List<IndexItem> blocks = new ArrayList<>();
     private final ByteBuffer handle = ByteBuffer.allocate(24);
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
-    private final Map<Integer, Referenced> dictionary = new LinkedHashMap<>();
     private ByteBuffer payload = ByteBuffer.allocate(4 << 10).order(ByteOrder.LITTLE_ENDIAN);
     private final BlockBuilder newestRevisions = new BlockBuilder();
     private final DeadlineRecords deadlines = new DeadlineRecords();
@@ -101,20 +98,6 @@ public final class TableWriter {
     /** The flags of all entries together. Older readers do not understand deadlines, attributes or origins. */
     private int flags;
 
-    /** A segment that the table points to. */
-    private static final class Referenced {
-
-        /** Index of the segment in the dictionary. */
-        private final int place;
-
-        /** Number of bytes of the frames that the table points to. */
-        private long bytes;
-
-        Referenced(int place) {
-            this.place = place;
-        }
-    }
-
     /** The last key of a block, and the place of the block. */
     private record IndexItem(byte[] lastKey, BlockHandle block) {}
 
@@ -126,12 +109,14 @@ public final class TableWriter {
      * @param id the table's id
      * @param segments the segments that entries point to
      * @param codec compresses the data blocks
+     * @param clusterLevel the {@link ClusterLevel} of the store, which limits the version of the table
      */
-    public TableWriter(StoreFile file, StoreId storeId, long id, SegmentSet segments, Codec codec) throws IOException {
+    public TableWriter(StoreFile file, StoreId storeId, long id, SegmentSet segments, Codec codec, int clusterLevel)
+            throws IOException {
         this.file = file;
         this.storeId = storeId;
         this.id = id;
-        this.segments = segments;
+        this.segments = new TableSegments.Builder(segments, clusterLevel >= ClusterLevel.VERSION_0_7);
         this.codec = codec;
         write(new FileHeader(FileKind.TABLE, storeId, id).encode());
     }
@@ -148,12 +133,10 @@ public final class TableWriter {
             throw new IllegalArgumentException(
                     "entry " + entries + " does not follow the previous entry in index order");
         }
-        int segment = 0;
+        long segment = 0;
         if (entry.kind() == EntryKind.POINTER) {
-            Referenced referenced = dictionary.computeIfAbsent(
-                    LogPosition.segmentNumber(entry.position()), n -> new Referenced(dictionary.size()));
-            referenced.bytes += entry.frameBytes(keyLength - IndexKey.prefixLength(key));
-            segment = referenced.place;
+            long frameBytes = entry.frameBytes(keyLength - IndexKey.prefixLength(key));
+            segment = segments.add(LogPosition.segmentNumber(entry.position()), frameBytes);
         }
         int needed = EntryCodec.MAX_FIXED_BYTES + (entry.value() == null ? 0 : entry.value().length);
         if (payload.capacity() < needed) {
@@ -386,13 +369,10 @@ public final class TableWriter {
         long size = offset + TableFooter.BYTES;
         write(new TableFooter(metaHandle, index.levels, index.root, entries).encode(id, size));
         drain();
-        if ((flags & (Frames.EXPIRES | Frames.ATTRIBUTES | Frames.ORIGIN)) != 0) {
+        if (segments.hasGroups() || (flags & (Frames.EXPIRES | Frames.ATTRIBUTES | Frames.ORIGIN)) != 0) {
             file.write(new FileHeader(FileKind.TABLE, storeId, id).encode(version()), 0);
         }
         file.sync();
-        Map<Long, Long> segmentBytes = new HashMap<>();
-        dictionary.forEach(
-                (number, referenced) -> segmentBytes.put(segments.get(number).id(), referenced.bytes));
         return new TableInfo(
                 id,
                 size,
@@ -403,14 +383,22 @@ public final class TableWriter {
                 largest,
                 minRevision,
                 maxRevision,
-                SegmentBytes.copyOf(segmentBytes),
+                segmentBytes().total(),
                 0,
                 rows,
                 span);
     }
 
-    /** The oldest version of the format that has the flags of all entries. */
+    /** The number of bytes that the entries point to in each segment. */
+    public SegmentBytes segmentBytes() {
+        return segments.bytes();
+    }
+
+    /** The oldest version of the format that can express all entries. */
     private int version() {
+        if (segments.hasGroups()) {
+            return TableSegments.GROUPS_VERSION;
+        }
         if ((flags & Frames.ORIGIN) != 0) {
             return ORIGINS_VERSION;
         }
@@ -427,10 +415,7 @@ public final class TableWriter {
         add(properties, TableProperties.SMALLEST_KEY, ByteBuffer.wrap(smallest));
         add(properties, TableProperties.MAX_REVISION, number(maxRevision));
         add(properties, TableProperties.MIN_REVISION, number(minRevision));
-        ByteBuffer list = ByteBuffer.allocate(dictionary.size() * 16).order(ByteOrder.LITTLE_ENDIAN);
-        dictionary.forEach(
-                (number, referenced) -> list.putLong(segments.get(number).id()).putLong(referenced.bytes));
-        add(properties, TableProperties.SEGMENTS, list.flip());
+        add(properties, TableProperties.SEGMENTS, segments.property());
         add(properties, TableProperties.TOMBSTONES, number(tombstones));
         return writeBlock(properties);
     }

@@ -139,13 +139,6 @@ final class LinuxFile implements StoreFile {
         fitting.addAndGet(frequentBytes.getAndSet(size) - size);
     }
 
-    @Override
-    public void expectPiecewiseReads() throws IOException {
-        if (fitting.get() >= size()) {
-            expectFrequentReads();
-        }
-    }
-
     private boolean bringsSurroundings(int length) {
         return frequentBytes.get() > 0 && length < AROUND_BYTES && fitting.get() >= 0;
     }

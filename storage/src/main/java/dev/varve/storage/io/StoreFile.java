@@ -40,12 +40,6 @@ public interface StoreFile extends Closeable {
     default void expectFrequentReads() throws IOException {}
 
     /**
-     * Hint: most of this file is about to be read once, in small pieces. The file is treated as after
-     * {@link #expectFrequentReads} if it fits in memory beside the others.
-     */
-    default void expectPiecewiseReads() throws IOException {}
-
-    /**
      * Hint: these bytes will be read soon. The system may start to read them; the caller does not wait. They may lie
      * beyond the end of the file. Has no effect where the system does not support it.
      */

@@ -242,13 +242,10 @@ public final class Segment implements Closeable {
         return file.readResident(ByteBuffer.wrap(bytes), offset) ? bytes : null;
     }
 
-    /**
-     * Hint: everything that is still needed in this segment will be read in small pieces, since it is being moved to
-     * another file.
-     */
-    public void expectPiecewiseReads() {
+    /** See {@link StoreFile#readAhead}. */
+    public void readAhead(int offset, long bytes) {
         try {
-            file.expectPiecewiseReads();
+            file.readAhead(offset, bytes);
         } catch (IOException e) {
             // This is only a hint. A later read reports the failure.
         }

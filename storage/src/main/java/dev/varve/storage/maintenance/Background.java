@@ -1,7 +1,6 @@
 package dev.varve.storage.maintenance;
 
 import dev.varve.storage.compaction.CompactionPicker;
-import dev.varve.storage.compaction.SpaceUse;
 import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.LogOwner;
 import dev.varve.storage.files.StateListener;
@@ -80,13 +79,15 @@ public final class Background implements AutoCloseable {
                 directory.path(),
                 storeId,
                 manifest::nextFileId,
+                () -> manifest.state().clusterLevel(),
                 log.segments(),
                 valueSegments,
                 options.inlineValueBytes(),
                 options.codec());
         this.editor =
                 new VersionEditor(directory, deleter, log, versions, tables, merger, damages, owner == LogOwner.GROUP);
-        this.collector = new Collector(log, editor, manifest::state, readers, options.segmentBytes(), damages, quiet);
+        this.collector = new Collector(
+                environment.ticker(), log, editor, manifest::state, readers, options.segmentBytes(), damages, quiet);
         CompactionPicker picker = new CompactionPicker(options.memtableBytes());
         CompactionRunner runner = new CompactionRunner(
                 environment.ticker(), versions, editor, merger, collector, picker, readers, work, listener);
@@ -95,7 +96,8 @@ public final class Background implements AutoCloseable {
         BlockCache apart = new BlockCache(SCRUB_CACHE_BYTES, Long.MAX_VALUE);
         Function<TableInfo, TableReader> fresh =
                 info -> new TableReader(environment.files(), directory.path(), storeId, info, log.segments(), apart);
-        this.scrubber = new Scrubber(environment.ticker(), manifest, versions, log.segments(), fresh, work, damages);
+        this.scrubber =
+                new Scrubber(environment.ticker(), manifest, editor, versions, log.segments(), fresh, work, damages);
         this.repairer = new Repairer(
                 versions,
                 editor,
@@ -161,10 +163,7 @@ public final class Background implements AutoCloseable {
     }
 
     FileSums.Sums sums(Levels tables) {
-        return sums.of(manifest.state(), tables, log.oldestEntrySegment(), () -> {
-            SpaceUse use = collector.use(tables);
-            return use.fileBytes() - use.liveBytes();
-        });
+        return sums.of(manifest.state(), tables, log.oldestEntrySegment(), collector::deadBytes);
     }
 
     long logBytes() {

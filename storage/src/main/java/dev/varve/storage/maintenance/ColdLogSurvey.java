@@ -65,7 +65,7 @@ final class ColdLogSurvey {
         }
         try (VersionSet.Pin _ = versions.pin()) { // Keeps the segments open.
             List<Segment> cold =
-                    editor.collectable().stream().filter(Segment::isLog).toList();
+                    editor.files().collectable().stream().filter(Segment::isLog).toList();
             Set<Long> ids = cold.stream().map(Segment::id).collect(Collectors.toSet());
             ColdLog known = last;
             if (known == null || !known.ids().equals(ids)) {

@@ -8,10 +8,14 @@ import dev.varve.storage.compaction.Compaction;
 import dev.varve.storage.compaction.MergeResult;
 import dev.varve.storage.compaction.SpaceUse;
 import dev.varve.storage.compaction.SpaceUse.Collectable;
+import dev.varve.storage.compaction.TableFacts;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.ValueSegmentInfo;
@@ -21,6 +25,7 @@ import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.VersionEditor;
+import dev.varve.storage.versions.VersionEditor.Files;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,7 +37,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -60,6 +67,8 @@ final class Collector {
     private final int segmentBytes;
     private final Damages damages;
     private final Quiet quiet;
+    private final Cadence lookCadence;
+    private final Cadence pickCadence;
 
     /** Changed under this, like the following fields. Those that {@link #look} needs are read without it. */
     private Set<Long> victims = Set.of();
@@ -126,15 +135,10 @@ final class Collector {
     private final Overwriting overwriting = new Overwriting();
     private final Covers covers = new Covers();
 
-    private final SpaceUse.Hiding hiding = new TableFacts() {
-        @Override
-        public double covered(TableInfo table, TableInfo upper) {
-            return covers.covered(table, upper);
-        }
-    };
+    private final PointerSearch search = new PointerSearch();
 
     /** Reads no table and needs no lock. It does not measure what range tombstones cover, which is no debt. */
-    private class TableFacts implements SpaceUse.Hiding {
+    private class ResidentFacts implements SpaceUse.Hiding {
         @Override
         public long regarded(TableInfo table) {
             return Collector.this.regarded(table);
@@ -143,6 +147,43 @@ final class Collector {
         @Override
         public double released(TableInfo table) {
             return Collector.this.released(table);
+        }
+
+        @Override
+        public long oldestRead() {
+            return readers.oldest();
+        }
+    }
+
+    /** May read tables, and needs the monitor. */
+    private final class AllFacts extends ResidentFacts implements TableFacts {
+
+        private final Files files;
+
+        AllFacts(Files files) {
+            this.files = files;
+            covers.look(files.tables());
+        }
+
+        @Override
+        public double covered(TableInfo table, TableInfo upper) {
+            return covers.covered(table, upper);
+        }
+
+        @Override
+        public Predicate<TableInfo> pointsInto(Set<Long> segments) {
+            Map<Long, TableReader> byId = new HashMap<>();
+            files.tables().all().forEach(table -> byId.put(table.info().id(), table));
+            PointerSearch into = search.into(segments);
+            return table -> into.finds(Objects.requireNonNull(byId.get(table.id())));
+        }
+
+        /** Tables of another origin came with a split or a copy, before all others. */
+        @Override
+        public long sequence(TableInfo table) {
+            boolean isOwn =
+                    FileName.origin(table.id()) == files.state().identity().origin();
+            return isOwn ? FileName.count(table.id()) : 0;
         }
     }
 
@@ -156,6 +197,7 @@ final class Collector {
     private int shortages;
 
     Collector(
+            Ticker ticker,
             Log log,
             VersionEditor editor,
             Supplier<ManifestState> manifest,
@@ -169,17 +211,22 @@ final class Collector {
         this.readers = readers;
         this.damages = damages;
         this.quiet = quiet;
+        this.lookCadence = new Cadence(ticker);
+        this.pickCadence = new Cadence(ticker);
         this.segmentBytes = segmentBytes;
     }
 
     /**
      * The next step, or null if there is nothing to do.
      *
-     * @param current returns the current tables
      * @param held ids of tables that must stay as they are
      * @param underWay true while another step runs; then no new pass starts
+     * @param isAwaited true if a caller waits until nothing is left to do
      */
-    synchronized @Nullable Compaction next(Supplier<Levels> current, Set<Long> held, boolean underWay) {
+    synchronized @Nullable Compaction next(Set<Long> held, boolean underWay, boolean isAwaited) {
+        if (lookCadence.isOwed()) {
+            look();
+        }
         if (cold != null && (isScarce() || !quiet.lasts())) {
             cold = null;
             setVictims(resting ? Set.of() : victims);
@@ -188,19 +235,25 @@ final class Collector {
         if (resting && underWay) { // One step at a time leaves a processor to clients.
             return null;
         }
-        Files files = files(current, this::worthMoving);
-        Levels tables = files.tables();
-        List<Collectable> segments = files.segments();
-        covers.look(tables);
+        if (isAwaited || isScarce() || !victims.isEmpty()) {
+            pickCadence.hurry();
+        }
+        if (!pickCadence.admits(manifest.get())) {
+            return null;
+        }
+        Files files = editor.files();
+        List<List<TableInfo>> tables = files.tables().infos();
+        List<Collectable> segments = worthMoving(files);
+        TableFacts facts = new AllFacts(files);
+        SpaceUse use = use(files, segments, facts, overwriting::share);
         int most = isScarce() ? 1 : Integer.MAX_VALUE;
         CollectionPicker picker = new CollectionPicker(log.space().segmentBytes() / LEAST_PART);
-        CollectionStep next =
-                picker.pick(tables.infos(), segments, otherBytes(segments), victims, underWay ? 0 : most, held, hiding);
+        CollectionStep next = picker.pick(tables, segments, use, victims, underWay ? 0 : most, held, facts);
         if (next != null) {
             resting &= !next.victims().isEmpty() && victims.containsAll(next.victims());
         } else if (held.isEmpty()) {
-            CollectionStep afterSplit = nextAfterSplit(tables, segments);
-            next = afterSplit != null ? afterSplit : nextAtRest(tables, segments);
+            CollectionStep afterSplit = nextAfterSplit(tables, segments, use, facts);
+            next = afterSplit != null ? afterSplit : nextAtRest(files, segments, facts);
             resting = afterSplit == null && next != null;
         }
         if (next == null) {
@@ -208,10 +261,10 @@ final class Collector {
             return null;
         }
         if (!victims.containsAll(next.victims())) {
-            pass = CollectionPass.start(
-                    next.victims(), segments, use(tables, segments), log.space().room());
+            pass = pass.with(next.victims(), segments, use, log.space().room());
         }
         setVictims(next.victims());
+        pickCadence.hurry();
         return next.step();
     }
 
@@ -223,7 +276,8 @@ final class Collector {
     }
 
     /** A child has the files of its parent, and a moved replica those of its source. Their ids have another origin. */
-    private @Nullable CollectionStep nextAfterSplit(Levels tables, List<Collectable> segments) {
+    private @Nullable CollectionStep nextAfterSplit(
+            List<List<TableInfo>> tables, List<Collectable> segments, SpaceUse use, TableFacts facts) {
         ManifestState state = manifest.get();
         if (!state.isSharded() || isScarce()) {
             return null;
@@ -232,9 +286,7 @@ final class Collector {
                 .filter(segment -> atSplit.contains(segment.id())
                         || FileName.origin(segment.id()) != state.identity().origin())
                 .toList();
-        return inherited.isEmpty()
-                ? null
-                : CollectionPicker.pickAfterSplit(tables.infos(), inherited, use(tables, segments), hiding);
+        return inherited.isEmpty() ? null : CollectionPicker.pickAfterSplit(tables, inherited, use, facts);
     }
 
     /** Records that the present segments have keys which a split has just given away. */
@@ -242,14 +294,15 @@ final class Collector {
         atSplit = log.segments().all().stream().map(Segment::id).collect(Collectors.toSet());
     }
 
-    private @Nullable CollectionStep nextAtRest(Levels tables, List<Collectable> segments) {
+    private @Nullable CollectionStep nextAtRest(Files files, List<Collectable> segments, TableFacts facts) {
         ColdLog known = cold;
         if (known == null) {
             return null;
         }
         // A guess about the tables of an earlier process would have them rewritten after each restart.
-        SpaceUse use = SpaceUse.of(tables.infos(), segments, otherBytes(segments), hiding, overwriting::sampledShare);
-        CollectionStep next = CollectionPicker.pickAtRest(tables.infos(), segments, use, hiding, known, restStarted);
+        SpaceUse use = use(files, segments, facts, overwriting::sampledShare);
+        CollectionStep next =
+                CollectionPicker.pickAtRest(files.tables().infos(), segments, use, facts, known, restStarted);
         restStarted = next != null;
         return next;
     }
@@ -277,28 +330,29 @@ final class Collector {
      */
     void flushed(MergeResult written, double share) {
         written.tables().forEach(table -> overwriting.flushed(table, share));
+        if (Cadence.isLarge(manifest.get())) {
+            lookCadence.owe(); // To a merge thread.
+        } else {
+            look();
+        }
     }
 
-    /** Updates {@link #debt}. */
-    void look(Supplier<Levels> current) {
+    /** True if {@link #next} has put off work, and must be called again in a second. */
+    boolean isOwed() {
+        return lookCadence.isOwed() || pickCadence.isOwed();
+    }
+
+    /** Updates {@link #debt}. In a large store that may be {@linkplain #isOwed put off}. */
+    void look() {
+        if (!lookCadence.admits(manifest.get())) {
+            return;
+        }
         long number = looks.incrementAndGet();
-        Files files = files(current, this::readable);
-        List<Collectable> segments = files.segments();
-        SpaceUse use = SpaceUse.of(
-                files.tables().infos(), segments, otherBytes(segments), new TableFacts(), overwriting::share);
+        Files files = editor.files();
+        List<Collectable> segments = readable(files);
+        SpaceUse use = use(files, segments, new ResidentFacts(), overwriting::share);
         double value = new CollectionPicker(segmentBytes / LEAST_PART).debt(use, pass.doneBytes(segments, use));
         debt.updateAndGet(known -> known.number > number ? known : new Debt(number, value));
-    }
-
-    private record Files(Levels tables, List<Collectable> segments) {}
-
-    /** Reads tables and segments of one moment. Beside older tables, the segments of a new flush would look dead. */
-    private static Files files(Supplier<Levels> current, Supplier<List<Collectable>> segments) {
-        Files files;
-        do {
-            files = new Files(current.get(), segments.get());
-        } while (!files.tables().equals(current.get()));
-        return files;
     }
 
     /** How far collection is behind, from 0 (not at all) to 1. Segments that cannot be collected do not count. */
@@ -306,16 +360,16 @@ final class Collector {
         return Objects.requireNonNull(debt.get()).value;
     }
 
-    private List<Collectable> readable() {
-        return collectable().stream()
+    private List<Collectable> readable(Files files) {
+        return collectable(files).stream()
                 .filter(segment -> !unreadable.contains(segment.id()))
                 .toList();
     }
 
-    private List<Collectable> worthMoving() {
+    private List<Collectable> worthMoving(Files files) {
         long newest = newestRevision();
         long oldest = readers.oldest();
-        return readable().stream()
+        return readable(files).stream()
                 .filter(segment -> {
                     Written then = written.get(segment.id());
                     return then == null || then.isOutdated(newest, oldest);
@@ -328,14 +382,20 @@ final class Collector {
         return victims;
     }
 
-    /** The space use of the store. */
-    SpaceUse use(Levels tables) {
-        return use(tables, collectable());
+    /** The size of all files less that of the live data; negative if compression saves more. */
+    long deadBytes() {
+        Files files = editor.files();
+        SegmentBytes referenced = files.state().liveBytes().bySegment();
+        return collectable(files).stream()
+                .mapToLong(segment -> segment.sizeBytes() - segment.liveBytes(referenced))
+                .sum();
     }
 
-    private synchronized SpaceUse use(Levels tables, List<Collectable> segments) {
-        covers.look(tables);
-        return SpaceUse.of(tables.infos(), segments, otherBytes(segments), hiding, overwriting::share);
+    private SpaceUse use(
+            Files files, List<Collectable> segments, SpaceUse.Hiding hiding, ToDoubleFunction<TableInfo> overwrites) {
+        SegmentBytes referenced = files.state().liveBytes().bySegment();
+        return SpaceUse.of(
+                files.tables().infos(), referenced, segments, otherBytes(files, segments), hiding, overwrites);
     }
 
     private long regarded(TableInfo table) {
@@ -353,18 +413,18 @@ final class Collector {
     /** The size of the log's segments that cannot be collected yet. */
     long keptLogBytes() {
         Set<Long> collectable = new HashSet<>();
-        editor.collectable().forEach(segment -> collectable.add(segment.id()));
+        editor.files().collectable().forEach(segment -> collectable.add(segment.id()));
         return log.segments().ofLog().stream()
                 .filter(segment -> !collectable.contains(segment.id()))
                 .mapToLong(Segment::end)
                 .sum();
     }
 
-    private List<Collectable> collectable() {
+    private static List<Collectable> collectable(Files files) {
         Map<Long, ValueSegmentInfo> values = new HashMap<>();
-        manifest.get().values().forEach(info -> values.put(info.id(), info));
+        files.state().values().forEach(info -> values.put(info.id(), info));
         List<Collectable> collectable = new ArrayList<>();
-        for (Segment segment : editor.collectable()) {
+        for (Segment segment : files.collectable()) {
             ValueSegmentInfo info = values.get(segment.id());
             long original = info == null ? segment.end() : info.originalBytes();
             collectable.add(new Collectable(segment.id(), segment.end(), original));
@@ -373,14 +433,14 @@ final class Collector {
     }
 
     /** The size of all other segments. */
-    private long otherBytes(List<Collectable> segments) {
+    private long otherBytes(Files files, List<Collectable> segments) {
         Set<Long> ids = new HashSet<>();
         segments.forEach(segment -> ids.add(segment.id()));
         return Stream.concat(
                         log.segments().ofLog().stream()
                                 .filter(segment -> !ids.contains(segment.id()))
                                 .map(Segment::end),
-                        manifest.get().values().stream()
+                        files.state().values().stream()
                                 .filter(info -> !ids.contains(info.id()))
                                 .map(ValueSegmentInfo::sizeBytes))
                 .mapToLong(Number::longValue)

@@ -7,12 +7,14 @@ import dev.varve.storage.compaction.MergeResult;
 import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.StateListener;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
 import java.io.IOException;
+import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -77,19 +79,30 @@ final class CompactionRunner {
     private void merge(Compaction due, Levels tables, Set<Long> damaged, BooleanSupplier cancelled) throws IOException {
         long begin = ticker.nanos();
         Collector.Begin then = collector.begin();
-        MergeRequest merge = merges.build(due, tables, damaged, new Steps(due, cancelled));
+        MergeRequest merge = merges.build(due, tables, damaged, new Steps(due, movedBytes(due, tables), cancelled));
         MergeResult result = then.resting() ? merger.writeAtRest(merge, collector::isQuiet) : merger.write(merge);
         editor.merged(due.inputs().map(TableInfo::id).collect(Collectors.toSet()), due.target(), result);
         if (due.isRewriting()) {
             collector.rewritten(due.upper().getFirst(), due.level(), tables, result);
         }
         collector.merged(due, result, then);
-        collector.look(versions::tables);
+        collector.look();
         listener.compacted(
                 ticker.nanos() - begin,
                 due.inputBytes(),
                 result.tables().stream().mapToLong(TableInfo::sizeBytes).sum(),
                 result.movedBytes());
+    }
+
+    /** The bytes in victims to which the tables of a merge point. */
+    private long movedBytes(Compaction merge, Levels tables) throws IOException {
+        Set<Long> victims = collector.victims();
+        Set<Long> inputs = merge.inputs().map(TableInfo::id).collect(Collectors.toSet());
+        long bytes = 0;
+        for (TableReader table : victims.isEmpty() ? List.<TableReader>of() : tables.all()) {
+            bytes += inputs.contains(table.info().id()) ? table.segmentBytes().bytesIn(victims) : 0;
+        }
+        return bytes;
     }
 
     /** Checks at each key whether the merge was cancelled, and slows the merge from time to time. */
@@ -106,14 +119,11 @@ final class CompactionRunner {
 
         private double urgency;
 
-        Steps(Compaction merge, BooleanSupplier cancelled) {
+        Steps(Compaction merge, long moved, BooleanSupplier cancelled) {
             this.cancelled = cancelled;
             long entries = merge.inputs()
                     .mapToLong(table -> table.entries() + table.rangeTombstones())
                     .sum();
-            Set<Long> victims = collector.victims();
-            long moved =
-                    merge.inputs().mapToLong(table -> table.bytesIn(victims)).sum();
             this.bytes = (merge.inputBytes() + moved) * KEYS / Math.max(1, entries);
         }
 

@@ -164,7 +164,6 @@ public final class Compactor implements AutoCloseable {
     void flushed(MergeResult written, double overwriting) {
         picker.flushed(versions.tables().infos());
         collector.flushed(written, overwriting);
-        collector.look(versions::tables);
         wake();
     }
 
@@ -429,7 +428,8 @@ public final class Compactor implements AutoCloseable {
                     return next;
                 }
                 looked.signalAll();
-                boolean looking = reading || !damaged.isEmpty() || hasIdleMerge() || collector.isScarce();
+                boolean looking =
+                        reading || !damaged.isEmpty() || hasIdleMerge() || collector.isScarce() || collector.isOwed();
                 if (wakeDue) {
                     repeatWake();
                 } else {
@@ -484,7 +484,7 @@ public final class Compactor implements AutoCloseable {
     private @Nullable Compaction collection(Levels levels) {
         boolean alone = collector.isScarce() || picker.isDue(levels.infos());
         return collecting == 0 || (collecting < THREADS && !alone && turns.allowsSecondStep())
-                ? collector.next(versions::tables, held(), collecting > 0)
+                ? collector.next(held(), collecting > 0, asked > 0)
                 : null;
     }
 

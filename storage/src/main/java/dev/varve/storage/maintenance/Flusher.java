@@ -80,6 +80,9 @@ public final class Flusher implements AutoCloseable {
     /** Guarded by lock. */
     private long flushes;
 
+    /** The memtable whose flush has not ended. Its table may be in use already. Guarded by lock. */
+    private Version.@Nullable Frozen flushing;
+
     /** Why the last flush failed; null if it succeeded. */
     private volatile @Nullable IOException failure;
 
@@ -165,7 +168,8 @@ public final class Flusher implements AutoCloseable {
         lock.lock();
         try {
             changed.signalAll();
-            while (versions.current().frozen().stream().anyMatch(awaited)) {
+            while (versions.current().frozen().stream().anyMatch(awaited)
+                    || (flushing != null && awaited.test(flushing))) {
                 IOException cause = failure;
                 if (cause != null) {
                     throw new IOException("the flush failed: " + cause.getMessage(), cause);
@@ -236,7 +240,8 @@ public final class Flusher implements AutoCloseable {
                 }
                 List<Version.Frozen> frozen = versions.current().frozen();
                 if (!frozen.isEmpty()) {
-                    return frozen.getLast();
+                    flushing = frozen.getLast();
+                    return flushing;
                 }
             } catch (InterruptedException e) {
                 closed = true;
@@ -270,6 +275,7 @@ public final class Flusher implements AutoCloseable {
                 logger.warn("cannot flush a memtable; will retry: {}", problem.getMessage());
             }
             failure = problem;
+            flushing = null;
             changed.signalAll();
             long pause = problem == null ? 0 : TimeUnit.SECONDS.toNanos(RETRY_SECONDS);
             while (pause > 0 && !closed) {

@@ -132,10 +132,7 @@ public final class IdleShrink {
     private static long storedBytes(Version version) {
         long bytes = version.active().entries() == 0 ? 0 : version.active().usedBytes();
         for (TableReader table : version.tables().all()) {
-            bytes += table.info().sizeBytes();
-            for (long pointed : table.info().segmentBytes().values()) {
-                bytes += pointed;
-            }
+            bytes += table.info().sizeBytes() + table.info().pointedBytes();
         }
         return bytes;
     }

@@ -119,10 +119,7 @@ final class Overwriting {
     }
 
     private static long weight(TableInfo table) {
-        return table.sizeBytes()
-                + table.segmentBytes().values().stream()
-                        .mapToLong(Long::longValue)
-                        .sum();
+        return table.sizeBytes() + table.pointedBytes();
     }
 
     /** Records a flush. */

@@ -149,11 +149,12 @@ public final class Repairer implements Closeable {
     private boolean repair(FileName name, RepairSource.Opener replicas) throws IOException {
         return switch (name.kind()) {
             case TABLE -> {
-                rewriteAll(table -> table.id() == name.id(), Set.of(), replicas);
+                rewriteAll(table -> table.info().id() == name.id(), Set.of(), replicas);
                 yield true;
             }
             case VALUES, LOG -> {
-                rewriteAll(table -> table.segmentBytes().containsKey(name.id()), Set.of(name.id()), replicas);
+                Set<Long> segment = Set.of(name.id());
+                rewriteAll(new PointerSearch().into(segment)::finds, segment, replicas);
                 collector.repaired(name.id());
                 // Raft may need the records of a log segment, and memtables may point to them.
                 yield editor.release(name.id()) || name.kind() == FileKind.VALUES;
@@ -170,7 +171,7 @@ public final class Repairer implements Closeable {
 
     /** Selects tables. */
     private interface Choice {
-        boolean takes(TableInfo table);
+        boolean takes(TableReader table);
     }
 
     /**
@@ -184,11 +185,14 @@ public final class Repairer implements Closeable {
     }
 
     private @Nullable TableInfo deepest(Choice choice) {
-        return versions.current().tables().infos().reversed().stream()
-                .flatMap(List::stream)
-                .filter(choice::takes)
-                .findFirst()
-                .orElse(null);
+        try (VersionSet.Pin pin = versions.pin()) {
+            return pin.tables().levels().reversed().stream()
+                    .flatMap(List::stream)
+                    .filter(choice::takes)
+                    .findFirst()
+                    .map(TableReader::info)
+                    .orElse(null);
+        }
     }
 
     private void rewrite(long tableId, Set<Long> segments, RepairSource.Opener replicas) throws IOException {
@@ -201,7 +205,7 @@ public final class Repairer implements Closeable {
         } finally {
             compactor.giveBack(claimed);
         }
-        collector.look(versions::tables);
+        collector.look();
     }
 
     private static List<TableInfo> inputs(Levels levels, long tableId) {

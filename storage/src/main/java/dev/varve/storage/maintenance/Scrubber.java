@@ -15,6 +15,7 @@ import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.manifest.ManifestState;
 import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.TimeLine;
+import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
 import java.io.IOException;
@@ -51,6 +52,7 @@ public final class Scrubber implements Closeable {
 
     private final Ticker ticker;
     private final Manifest manifest;
+    private final VersionEditor editor;
     private final VersionSet versions;
     private final SegmentSet segments;
     private final Function<TableInfo, TableReader> readers;
@@ -116,6 +118,7 @@ public final class Scrubber implements Closeable {
     Scrubber(
             Ticker ticker,
             Manifest manifest,
+            VersionEditor editor,
             VersionSet versions,
             SegmentSet segments,
             Function<TableInfo, TableReader> readers,
@@ -123,6 +126,7 @@ public final class Scrubber implements Closeable {
             Damages damages) {
         this.ticker = ticker;
         this.manifest = manifest;
+        this.editor = editor;
         this.versions = versions;
         this.segments = segments;
         this.readers = readers;
@@ -243,6 +247,7 @@ public final class Scrubber implements Closeable {
     private void pass() {
         ManifestState state = manifest.state();
         verifyManifest();
+        recount();
         for (Part part : others) {
             if (!verify(part.name(), part.step()) && isSound(part.step())) {
                 damages.repaired(part.name().toString());
@@ -253,6 +258,14 @@ public final class Scrubber implements Closeable {
         }
         for (Segment segment : segments.all()) {
             verifyPart(segment.name(), () -> verifySegment(segment.id()));
+        }
+    }
+
+    private void recount() {
+        try {
+            editor.recount();
+        } catch (IOException e) {
+            logger.warn("cannot correct the count of live bytes now: {}", e.getMessage());
         }
     }
 

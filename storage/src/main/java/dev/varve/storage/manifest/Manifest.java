@@ -13,7 +13,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +37,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A manifest is published in four steps: write a temporary file, fsync it, rename it, fsync the directory. If there
  * are several manifests, the one with the highest count is current. A manifest is rewritten when it exceeds both 4 MiB
- * and twice its initial size. The new one starts with the whole state in its first record.
+ * and twice its initial size. The new one starts with the whole state. From level 10 on that is cut into records
+ * that are small enough to be corrected; all but the last say that they are {@linkplain ManifestEdit.Continued
+ * continued}.
  *
  * <p>Thread-safe.
  */
@@ -67,7 +68,7 @@ public final class Manifest implements Closeable {
     /** A level for which the disk had no space, or null. It precedes the next edits. */
     private ManifestEdit.@Nullable LevelRaised unwrittenLevel;
 
-    /** Offset after the first record. */
+    /** Offset after the state with which the file begins. */
     private long begun;
 
     /** Offset after the last record. */
@@ -112,7 +113,7 @@ public final class Manifest implements Closeable {
         Manifest manifest = new Manifest(files, directory, name, written.file, state);
         manifest.begun = written.end;
         manifest.end = written.end;
-        manifest.number = 1;
+        manifest.number = written.records;
         return manifest;
     }
 
@@ -148,7 +149,7 @@ public final class Manifest implements Closeable {
     }
 
     /** A published manifest. */
-    private record Written(StoreFile file, long end) {}
+    private record Written(StoreFile file, long end, long records) {}
 
     private static Written write(FileSystem files, Path directory, FileName name, ManifestState state)
             throws IOException {
@@ -156,18 +157,46 @@ public final class Manifest implements Closeable {
         StoreFile file = files.create(temporary);
         try {
             file.write(new FileHeader(FileKind.MANIFEST, state.storeId(), name.id()).encode(), 0);
-            ByteBuffer record = ManifestRecord.encode(name, FileHeader.BYTES, 1, ManifestCodec.encode(state.edits()));
-            long end = (long) FileHeader.BYTES + record.remaining();
-            file.write(record, FileHeader.BYTES);
+            long end = FileHeader.BYTES;
+            long records = 0;
+            for (List<ManifestEdit> edits : records(state)) {
+                ByteBuffer record = ManifestRecord.encode(name, end, ++records, ManifestCodec.encode(edits));
+                long length = record.remaining();
+                file.write(record, end);
+                end += length;
+            }
             file.sync();
             files.rename(temporary, directory.resolve(name.toString()));
             files.syncDirectory(directory);
-            return new Written(file, end);
+            return new Written(file, end, records);
         } catch (IOException | RuntimeException | Error e) {
             file.close();
             removeUnfinished(files, temporary, e);
             throw e;
         }
+    }
+
+    /** Returns the edits of each record of a new manifest. */
+    private static List<List<ManifestEdit>> records(ManifestState state) {
+        if (!state.hasCounters()) {
+            return List.of(state.edits());
+        }
+        ManifestEdit continued = new ManifestEdit.Continued();
+        int bytesMax = ManifestRecord.MAX_CORRECTED_BYTES
+                - ManifestCodec.encode(List.of(continued)).remaining();
+        List<List<ManifestEdit>> records = new ArrayList<>(List.of(new ArrayList<>()));
+        long bytes = 0;
+        for (ManifestEdit edit : state.edits()) {
+            int length = ManifestCodec.encode(List.of(edit)).remaining();
+            if (bytes > 0 && bytes + length > bytesMax) {
+                records.getLast().add(continued);
+                records.add(new ArrayList<>());
+                bytes = 0;
+            }
+            records.getLast().add(edit);
+            bytes += length;
+        }
+        return records;
     }
 
     /**
@@ -267,7 +296,7 @@ public final class Manifest implements Closeable {
      * The contents of a manifest file.
      *
      * @param state the sum of its edits
-     * @param begun offset after the first record
+     * @param begun offset after the state with which it begins
      * @param last offset of the last valid record
      * @param end offset after the last valid record
      * @param number number of the last valid record
@@ -279,50 +308,12 @@ public final class Manifest implements Closeable {
 
     /** Reads and verifies a manifest file. */
     public static Scan scan(StoreFile file, FileName name) throws IOException {
-        long size = file.size();
-        if (size > Integer.MAX_VALUE - 16) {
-            throw new CorruptionException(name.toString(), size, "the file is too large for a manifest");
-        }
-        ByteBuffer bytes = ByteBuffer.allocate((int) size).order(ByteOrder.LITTLE_ENDIAN);
-        file.read(bytes, 0);
-        bytes.flip();
-        StoreId storeId = FileHeader.decode(bytes, name).storeId();
-        ManifestState.Sum sum = null;
-        int at = FileHeader.BYTES;
-        int last = at;
-        int begun = at;
-        long number = 0;
-        long flipped = -1;
-        while (true) {
-            boolean right = ManifestRecord.isValid(bytes, name, at);
-            if ((!right && !ManifestRecord.putRight(bytes, name, at))
-                    || ManifestRecord.number(bytes, at) != number + 1) {
-                break;
-            }
-            flipped = right ? flipped : at;
-            ByteBuffer edits = ManifestRecord.edits(bytes, at);
-            sum = add(sum, storeId, edits, name, at);
-            last = at;
-            at += ManifestRecord.HEADER_BYTES + edits.limit();
-            begun = number == 0 ? at : begun;
-            number++;
-        }
-        boolean torn = at < size;
-        for (int later = at; torn && later + ManifestRecord.HEADER_BYTES <= size; later++) {
-            if (ManifestRecord.isValid(bytes, name, later)) {
-                throw new CorruptionException(
-                        name.toString(), at, "an edit is damaged that had been fsynced, as a later edit proves");
-            }
-        }
-        if (sum == null) {
-            throw new CorruptionException(name.toString(), at, "its first edit is invalid");
-        }
-        return new Scan(sum.state(), begun, last, at, number, torn, flipped);
+        return new ManifestReader(file, name).scan();
     }
 
     /** Adds encoded edits to a state. Without a state, the first edit must be the identity of a store. */
     static ManifestState.Sum add(
-            ManifestState.@Nullable Sum before, StoreId storeId, ByteBuffer edits, FileName name, int at)
+            ManifestState.@Nullable Sum before, StoreId storeId, ByteBuffer edits, FileName name, long at)
             throws CorruptionException, UnsupportedVersionException {
         try {
             ManifestState.Sum sum = before;
@@ -381,9 +372,11 @@ public final class Manifest implements Closeable {
         if (closed) {
             throw new IOException("the manifest is closed");
         }
-        List<ManifestEdit> all = unwrittenLevel == null
-                ? edits
-                : Stream.concat(Stream.of(unwrittenLevel), edits.stream()).toList();
+        List<ManifestEdit> all = state.stored(
+                Stream.concat(Stream.ofNullable(unwrittenLevel), edits.stream()).toList());
+        if (all.isEmpty()) {
+            return;
+        }
         ManifestState after = state.after(all);
         ByteBuffer record = ManifestRecord.encode(name, end, number + 1, ManifestCodec.encode(all));
         int length = record.remaining();
@@ -414,8 +407,12 @@ public final class Manifest implements Closeable {
      */
     public synchronized void raiseLevel(int level) throws IOException {
         ManifestEdit.LevelRaised edit = new ManifestEdit.LevelRaised(level);
+        boolean hadLists = !state.liveBytes().byTable().isEmpty();
         try {
             append(List.of(edit));
+            if (hadLists && state.hasCounters()) {
+                rewriteIfPossible(); // So the next start need not read the lists.
+            }
         } catch (IOException e) {
             if (failure != null || !IoErrors.isDiskFull(e)) {
                 throw e;
@@ -479,7 +476,7 @@ public final class Manifest implements Closeable {
         file = written.file;
         begun = written.end;
         end = written.end;
-        number = 1;
+        number = written.records;
         state = newState;
         files.delete(directory.resolve(old.toString()));
     }

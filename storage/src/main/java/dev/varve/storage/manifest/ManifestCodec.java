@@ -16,6 +16,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes edits.
@@ -43,6 +44,9 @@ import java.util.List;
  * tag 0x91 level            u32 level
  * tag 0x92 shard            u32 id
  * tag 0x93 split            u64 index, bytes value-of-its-frame
+ * tag 0x94 table added      as 0x8d, with u64 sum of the bytes in place of the list of segments
+ * tag 0x95 live bytes       varint n, (u64 segment, i64 difference){n} with ascending segments
+ * tag 0x96 continued        empty
  * bytes := varint length, the bytes
  * </pre>
  *
@@ -68,6 +72,9 @@ final class ManifestCodec {
     private static final int LEVEL = 0x91;
     private static final int SHARD = 0x92;
     private static final int SPLIT = 0x93;
+    private static final int COUNTED_TABLE_ADDED = 0x94;
+    private static final int LIVE_BYTES = 0x95;
+    private static final int CONTINUED = 0x96;
 
     /** An upper limit for valid levels, higher than any level in use. */
     private static final int MAX_LEVEL = 15;
@@ -99,6 +106,9 @@ final class ManifestCodec {
             case ManifestEdit.FileCount ignored -> FILE_COUNT;
             case ManifestEdit.SegmentCreated ignored -> SEGMENT_CREATED;
             case ManifestEdit.SegmentRemoved ignored -> SEGMENT_REMOVED;
+            case ManifestEdit.LiveBytesChanged ignored -> LIVE_BYTES;
+            case ManifestEdit.Continued ignored -> CONTINUED;
+            case ManifestEdit.TableAdded added when added.segments() == null -> COUNTED_TABLE_ADDED;
             case ManifestEdit.TableAdded added ->
                 added.table().rangeTombstones() > 0 ? TABLE_WITH_RANGES_ADDED : TABLE_ADDED;
             case ManifestEdit.TableMoved ignored -> TABLE_MOVED;
@@ -126,7 +136,10 @@ final class ManifestCodec {
             case ManifestEdit.FileCount e -> buffer(4).putInt(e.next()).flip();
             case ManifestEdit.SegmentCreated e -> buffer(8).putLong(e.id()).flip();
             case ManifestEdit.SegmentRemoved e -> buffer(8).putLong(e.id()).flip();
-            case ManifestEdit.TableAdded e -> body(e.table());
+            case ManifestEdit.TableAdded e -> body(e.table(), e.segments());
+            case ManifestEdit.LiveBytesChanged e ->
+                put(buffer(5 + 16 * e.differences().size()), e.differences()).flip();
+            case ManifestEdit.Continued _ -> buffer(0);
             case ManifestEdit.TableMoved e ->
                 buffer(9).putLong(e.id()).put((byte) e.level()).flip();
             case ManifestEdit.TableRemoved e -> buffer(8).putLong(e.id()).flip();
@@ -161,11 +174,9 @@ final class ManifestCodec {
         };
     }
 
-    private static ByteBuffer body(TableInfo t) {
-        ByteBuffer b = buffer(122
-                + t.smallestKey().length
-                + t.largestKey().length
-                + 16 * t.segmentBytes().size());
+    private static ByteBuffer body(TableInfo t, @Nullable SegmentBytes segments) {
+        ByteBuffer b = buffer(
+                122 + t.smallestKey().length + t.largestKey().length + (segments == null ? 0 : 16 * segments.size()));
         b.putLong(t.id())
                 .putLong(t.sizeBytes())
                 .putLong(t.entries())
@@ -174,11 +185,12 @@ final class ManifestCodec {
                 .putLong(t.maxRevision());
         put(b, t.smallestKey());
         put(b, t.largestKey());
-        VarInt.put(b, t.segmentBytes().size());
-        for (long idOrBytes : t.segmentBytes().pairs()) {
-            b.putLong(idOrBytes);
+        if (segments == null) {
+            b.putLong(t.pointedBytes());
+        } else {
+            put(b, segments);
         }
-        if (t.rangeTombstones() > 0) {
+        if (segments == null || t.rangeTombstones() > 0) {
             b.putLong(t.rangeTombstones());
         }
         b.putShort((short) t.oldPerMille());
@@ -216,6 +228,21 @@ final class ManifestCodec {
         return target.put(bytes);
     }
 
+    private static ByteBuffer put(ByteBuffer target, SegmentBytes segments) {
+        VarInt.put(target, segments.size());
+        for (long idOrBytes : segments.pairs()) {
+            target.putLong(idOrBytes);
+        }
+        return target;
+    }
+
+    private static SegmentBytes segments(ByteBuffer source) {
+        long[] pairs = new long[2 * VarInt.getInt(source, source.remaining() / 16)];
+        source.asLongBuffer().get(pairs); // A bulk read, since there may be many.
+        source.position(source.position() + Long.BYTES * pairs.length);
+        return SegmentBytes.of(pairs);
+    }
+
     private static byte[] bytes(ByteBuffer source) {
         byte[] bytes = new byte[VarInt.getInt(source, source.remaining())];
         source.get(bytes);
@@ -246,8 +273,9 @@ final class ManifestCodec {
                 case FILE_COUNT -> edits.add(new ManifestEdit.FileCount(b.getInt()));
                 case SEGMENT_CREATED -> edits.add(new ManifestEdit.SegmentCreated(b.getLong()));
                 case SEGMENT_REMOVED -> edits.add(new ManifestEdit.SegmentRemoved(b.getLong()));
-                case TABLE_ADDED -> edits.add(new ManifestEdit.TableAdded(table(b, false)));
-                case TABLE_WITH_RANGES_ADDED -> edits.add(new ManifestEdit.TableAdded(table(b, true)));
+                case TABLE_ADDED, TABLE_WITH_RANGES_ADDED, COUNTED_TABLE_ADDED -> edits.add(table(b, tag));
+                case LIVE_BYTES -> edits.add(new ManifestEdit.LiveBytesChanged(segments(b)));
+                case CONTINUED -> edits.add(new ManifestEdit.Continued());
                 case TABLE_MOVED -> edits.add(new ManifestEdit.TableMoved(b.getLong(), level(b.get())));
                 case TABLE_REMOVED -> edits.add(new ManifestEdit.TableRemoved(b.getLong()));
                 case VALUES_ADDED ->
@@ -316,7 +344,7 @@ final class ManifestCodec {
         return size;
     }
 
-    private static TableInfo table(ByteBuffer b, boolean withRanges) {
+    private static ManifestEdit.TableAdded table(ByteBuffer b, int tag) {
         long id = b.getLong();
         long size = b.getLong();
         long entries = b.getLong();
@@ -325,14 +353,12 @@ final class ManifestCodec {
         long maxRevision = b.getLong();
         byte[] smallest = bytes(b);
         byte[] largest = bytes(b);
-        int count = VarInt.getInt(b, b.remaining() / 16);
-        long[] segments = new long[2 * count];
-        b.asLongBuffer().get(segments); // A bulk read, since there may be many.
-        b.position(b.position() + Long.BYTES * segments.length);
-        long ranges = withRanges ? b.getLong() : 0;
+        SegmentBytes segments = tag == COUNTED_TABLE_ADDED ? null : segments(b);
+        long pointed = segments == null ? b.getLong() : segments.total();
+        long ranges = tag == TABLE_ADDED ? 0 : b.getLong();
         int old = b.hasRemaining() ? b.getShort() : 0; // Early versions did not write this field.
         long rows = b.remaining() >= Long.BYTES ? b.getLong() : 0;
-        return new TableInfo(
+        TableInfo table = new TableInfo(
                 id,
                 size,
                 entries,
@@ -342,10 +368,11 @@ final class ManifestCodec {
                 largest,
                 minRevision,
                 maxRevision,
-                SegmentBytes.of(segments),
+                pointed,
                 Math.clamp(old, 0, 1000),
                 Math.clamp(rows, 0, Math.max(0, entries)),
                 b.remaining() >= 3 * Long.BYTES ? deadlines(b) : DeadlineSpan.NONE);
+        return new ManifestEdit.TableAdded(table, segments);
     }
 
     private static DeadlineSpan deadlines(ByteBuffer b) {

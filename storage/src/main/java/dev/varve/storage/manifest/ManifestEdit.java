@@ -2,8 +2,10 @@ package dev.varve.storage.manifest;
 
 import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.log.ValueSegmentInfo;
+import org.jspecify.annotations.Nullable;
 
 /** A change of the files or properties of a store. Edits that are appended together take effect together. */
 public sealed interface ManifestEdit {
@@ -52,8 +54,24 @@ public sealed interface ManifestEdit {
     /** No table points to a value segment any more; its file may be deleted. */
     record ValueSegmentRemoved(long id) implements ManifestEdit {}
 
-    /** A table joins level 0. */
-    record TableAdded(TableInfo table) implements ManifestEdit {}
+    /**
+     * A table joins level 0.
+     *
+     * @param segments the bytes that it points to in each segment. The manifest stores them only below level 10, and
+     *     remembers them for a table that is added again
+     */
+    record TableAdded(TableInfo table, @Nullable SegmentBytes segments) implements ManifestEdit {
+
+        public TableAdded(TableInfo table) {
+            this(table, null);
+        }
+    }
+
+    /** The {@link LiveBytes} of some segments change by these differences. Stored from level 10 on. */
+    record LiveBytesChanged(SegmentBytes differences) implements ManifestEdit {}
+
+    /** The state with which a manifest begins continues in the next record. Stored from level 10 on. */
+    record Continued() implements ManifestEdit {}
 
     /** A table moves to another level. */
     record TableMoved(long id, int level) implements ManifestEdit {}

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Encodes and verifies the records of a {@link Manifest}, and corrects a single flipped bit. Methods that read take the
- * whole file, in little-endian order, and the offset of the record.
+ * Encodes and verifies the records of a {@link Manifest}, and corrects a single flipped bit. Methods that read take
+ * bytes in little-endian order that begin with the record.
  *
  * <pre>
  * record := u32 length of the edits, u32 CRC32C of number and edits (salted with file id and offset), u64 number, edits
@@ -21,7 +21,7 @@ final class ManifestRecord {
      * Upper limit for corrections, in bytes. With the bits of 64 KiB, other damage is mistaken for a flipped bit once
      * in 8,000 cases. With more bits that would happen too often.
      */
-    private static final int MAX_CORRECTED_BYTES = 64 << 10;
+    static final int MAX_CORRECTED_BYTES = 64 << 10;
 
     private ManifestRecord() {}
 
@@ -41,52 +41,52 @@ final class ManifestRecord {
     }
 
     /** The number of a valid record. */
-    static long number(ByteBuffer bytes, int at) {
-        return bytes.getLong(at + 8);
+    static long number(ByteBuffer record) {
+        return record.getLong(8);
     }
 
     /** The edits of a valid record, from index 0 to the limit. */
-    static ByteBuffer edits(ByteBuffer bytes, int at) {
-        return bytes.slice(at + HEADER_BYTES, bytes.getInt(at));
+    static ByteBuffer edits(ByteBuffer record) {
+        return record.slice(HEADER_BYTES, record.getInt(0));
     }
 
-    /** True if there is a valid record at this offset. */
-    static boolean isValid(ByteBuffer bytes, FileName name, int at) {
+    /** True if the bytes from an index on are a valid record for this offset of the file. */
+    static boolean isValid(ByteBuffer bytes, int at, FileName name, long offset) {
         if (bytes.limit() - at < HEADER_BYTES) {
             return false;
         }
         int length = bytes.getInt(at);
         return length > 0
                 && length <= bytes.limit() - at - HEADER_BYTES
-                && bytes.getInt(at + 4) == (Checksum.of(bytes, at + 8, 8 + length) ^ Checksum.salt(name.id(), at));
+                && bytes.getInt(at + 4) == (Checksum.of(bytes, at + 8, 8 + length) ^ Checksum.salt(name.id(), offset));
     }
 
     /** Flips a single bit of a record if that makes the record valid; otherwise changes nothing and returns false. */
-    static boolean putRight(ByteBuffer bytes, FileName name, int at) {
-        if (bytes.limit() - at < HEADER_BYTES) {
+    static boolean putRight(ByteBuffer record, FileName name, long offset) {
+        if (record.limit() < HEADER_BYTES) {
             return false;
         }
-        int length = bytes.getInt(at);
+        int length = record.getInt(0);
         for (int bit = 0; bit < Integer.SIZE; bit++) {
-            bytes.putInt(at, length ^ 1 << bit);
-            if (isValid(bytes, name, at)) {
+            record.putInt(0, length ^ 1 << bit);
+            if (isValid(record, 0, name, offset)) {
                 return true;
             }
         }
-        bytes.putInt(at, length);
-        if (length <= 0 || length > bytes.limit() - at - HEADER_BYTES) {
+        record.putInt(0, length);
+        if (length <= 0 || length > record.limit() - HEADER_BYTES) {
             return false;
         }
-        int checksum = bytes.getInt(at + 4);
-        int difference = checksum ^ Checksum.of(bytes, at + 8, 8 + length) ^ Checksum.salt(name.id(), at);
+        int checksum = record.getInt(4);
+        int difference = checksum ^ Checksum.of(record, 8, 8 + length) ^ Checksum.salt(name.id(), offset);
         if (Integer.bitCount(difference) == 1) {
-            bytes.putInt(at + 4, checksum ^ difference);
+            record.putInt(4, checksum ^ difference);
             return true;
         }
         int bit = length > MAX_CORRECTED_BYTES ? -1 : Checksum.flippedBit(difference, 8 + length);
         if (bit >= 0) {
-            int flipped = at + 8 + bit / Byte.SIZE;
-            bytes.put(flipped, (byte) (bytes.get(flipped) ^ 1 << bit % Byte.SIZE));
+            int flipped = 8 + bit / Byte.SIZE;
+            record.put(flipped, (byte) (record.get(flipped) ^ 1 << bit % Byte.SIZE));
         }
         return bit >= 0;
     }

@@ -1,5 +1,6 @@
 package dev.varve.storage.manifest;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileName;
@@ -7,12 +8,12 @@ import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.UnsupportedVersionException;
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.log.ValueSegmentInfo;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -31,11 +32,12 @@ import org.jspecify.annotations.Nullable;
  * @param values the value segments, in the order of their addition
  * @param tables the tables, oldest first
  * @param levels the level of each table that is not in level 0, by table id
+ * @param liveBytes the bytes to which the tables point
  * @param replayStart the checkpoint, up to which the tables cover the log; null until there is a log
  * @param closed the end of the log, if closing it cleanly was the last edit
  * @param logBegins the start of the log for Raft; null if no edit has set it
  * @param voteStoreId id of the store in the header of the vote file
- * @param clusterLevel the {@link dev.varve.storage.format.ClusterLevel} that a version must be able to read to open the
+ * @param clusterLevel the {@link ClusterLevel} that a version must be able to read to open the
  *     store
  * @param shard the shard of which the store is a replica; 0 for the root, and without shards
  * @param split the last split of the store's group; null if it has had none
@@ -48,6 +50,7 @@ public record ManifestState(
         List<ValueSegmentInfo> values,
         List<TableInfo> tables,
         Map<Long, Integer> levels,
+        LiveBytes liveBytes,
         @Nullable ReplayStart replayStart,
         ManifestEdit.@Nullable Closed closed,
         ManifestEdit.@Nullable LogBegins logBegins,
@@ -56,10 +59,27 @@ public record ManifestState(
         int shard,
         ManifestEdit.@Nullable Split split) {
 
+    /** The counters of so many segments take half of a record. */
+    private static final int COUNTERS_IN_EDIT = 2048;
+
     /** The state of a newly founded store. */
     static ManifestState founded(StoreId storeId, ManifestEdit.Identity identity) {
         return new ManifestState(
-                storeId, identity, 1, List.of(), List.of(), List.of(), Map.of(), null, null, null, storeId, 0, 0, null);
+                storeId,
+                identity,
+                1,
+                List.of(),
+                List.of(),
+                List.of(),
+                Map.of(),
+                LiveBytes.NONE,
+                null,
+                null,
+                null,
+                storeId,
+                0,
+                0,
+                null);
     }
 
     /**
@@ -84,6 +104,7 @@ public record ManifestState(
                 values,
                 tables,
                 levels,
+                liveBytes,
                 copyCheckpoint,
                 copyClosed,
                 null,
@@ -100,16 +121,15 @@ public record ManifestState(
      * @throws IllegalStateException if there is no checkpoint yet
      */
     public ManifestState shipped() {
-        Set<Long> referenced = new HashSet<>();
-        tables.forEach(table -> referenced.addAll(table.segmentBytes().keySet()));
         return new ManifestState(
                 storeId,
                 identity,
                 nextFileCount,
-                segments.stream().filter(referenced::contains).toList(),
+                segments.stream().filter(liveBytes.bySegment()::containsKey).toList(),
                 values,
                 tables,
                 levels,
+                liveBytes,
                 madeCheckpoint(),
                 null,
                 null,
@@ -139,6 +159,7 @@ public record ManifestState(
                 sent.values,
                 sent.tables,
                 sent.levels,
+                sent.liveBytes,
                 here,
                 null,
                 begins,
@@ -222,6 +243,28 @@ public record ManifestState(
         return levels.getOrDefault(tableId, 0);
     }
 
+    /** True if the level allows counters of live bytes, and a state in several records. */
+    boolean hasCounters() {
+        return clusterLevel >= ClusterLevel.VERSION_0_7;
+    }
+
+    /** Returns edits as this state's level stores them: with the lists of the tables, or with the counters. */
+    List<ManifestEdit> stored(List<ManifestEdit> edits) {
+        return edits.stream()
+                .filter(edit -> hasCounters() || !(edit instanceof ManifestEdit.LiveBytesChanged))
+                .map(edit -> edit instanceof ManifestEdit.TableAdded added ? stored(added) : edit)
+                .toList();
+    }
+
+    private ManifestEdit stored(ManifestEdit.TableAdded added) {
+        TableInfo table = added.table();
+        if (hasCounters()) {
+            return new ManifestEdit.TableAdded(table);
+        }
+        SegmentBytes listed = liveBytes.byTable().getOrDefault(table.id(), SegmentBytes.NONE);
+        return added.segments() != null ? added : new ManifestEdit.TableAdded(table, listed);
+    }
+
     /** The state after further edits. */
     ManifestState after(List<ManifestEdit> edits) {
         Sum sum = new Sum(this);
@@ -239,6 +282,7 @@ public record ManifestState(
         private final Map<Long, ValueSegmentInfo> values = new LinkedHashMap<>();
         private final Map<Long, TableInfo> tables = new LinkedHashMap<>();
         private final Map<Long, Integer> levels;
+        private final LiveBytes.Sum liveBytes;
         private @Nullable ReplayStart replayStart;
         private ManifestEdit.@Nullable Closed closed;
         private ManifestEdit.@Nullable LogBegins logBegins;
@@ -246,6 +290,7 @@ public record ManifestState(
         private int clusterLevel;
         private int shard;
         private ManifestEdit.@Nullable Split split;
+        private boolean isContinued;
 
         Sum(ManifestState begin) {
             this.storeId = begin.storeId;
@@ -255,6 +300,7 @@ public record ManifestState(
             begin.values.forEach(segment -> values.put(segment.id(), segment));
             begin.tables.forEach(table -> tables.put(table.id(), table));
             this.levels = new HashMap<>(begin.levels);
+            this.liveBytes = new LiveBytes.Sum(begin.liveBytes);
             this.replayStart = begin.replayStart;
             this.closed = begin.closed;
             this.logBegins = begin.logBegins;
@@ -267,9 +313,10 @@ public record ManifestState(
         /** Adds an edit. Any edit after the log was closed means that it is open again. */
         void add(ManifestEdit edit) {
             closed = null;
+            isContinued = false;
             switch (edit) {
                 case ManifestEdit.VoteBelongsTo vote -> voteStoreId = vote.storeId();
-                case ManifestEdit.LevelRaised raised -> clusterLevel = Math.max(clusterLevel, raised.level());
+                case ManifestEdit.LevelRaised raised -> raise(raised.level());
                 case ManifestEdit.ReplicaOf replica -> shard = replica.shard();
                 case ManifestEdit.Split last -> split = last;
                 case ManifestEdit.Identity changed -> identity = changed;
@@ -286,16 +333,32 @@ public record ManifestState(
                 case ManifestEdit.ValueSegmentRemoved removed -> values.remove(removed.id());
                 case ManifestEdit.TableAdded added -> {
                     tables.put(added.table().id(), added.table());
+                    liveBytes.list(added.table().id(), added.segments());
                     named(added.table().id());
                 }
+                case ManifestEdit.LiveBytesChanged changed -> liveBytes.add(changed.differences());
+                case ManifestEdit.Continued _ -> isContinued = true;
                 case ManifestEdit.TableMoved moved -> move(moved.id(), moved.level());
                 case ManifestEdit.TableRemoved removed -> {
                     tables.remove(removed.id());
                     levels.remove(removed.id());
+                    liveBytes.list(removed.id(), null);
                 }
                 case ManifestEdit.Checkpointed made -> replayStart = made.checkpoint();
                 case ManifestEdit.Closed end -> closed = end;
                 case ManifestEdit.LogBegins begin -> logBegins = begin;
+            }
+        }
+
+        /** True if the last edit has announced more of the state. */
+        boolean isContinued() {
+            return isContinued;
+        }
+
+        private void raise(int level) {
+            clusterLevel = Math.max(clusterLevel, level);
+            if (clusterLevel >= ClusterLevel.VERSION_0_7) {
+                liveBytes.dropLists();
             }
         }
 
@@ -322,6 +385,7 @@ public record ManifestState(
                     List.copyOf(values.values()),
                     List.copyOf(tables.values()),
                     Map.copyOf(levels),
+                    liveBytes.build(),
                     replayStart,
                     closed,
                     logBegins,
@@ -357,6 +421,10 @@ public record ManifestState(
                 edits.add(new ManifestEdit.TableMoved(table.id(), level(table.id())));
             }
         }
+        liveBytes
+                .bySegment()
+                .parts(COUNTERS_IN_EDIT)
+                .forEach(part -> edits.add(new ManifestEdit.LiveBytesChanged(part)));
         if (replayStart != null) {
             edits.add(new ManifestEdit.Checkpointed(replayStart));
         }
@@ -366,6 +434,6 @@ public record ManifestState(
         if (closed != null) {
             edits.add(closed);
         }
-        return edits;
+        return stored(edits);
     }
 }

@@ -6,12 +6,16 @@ import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
+import dev.varve.storage.format.FileKind;
+import dev.varve.storage.format.FileName;
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.Segment;
+import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.manifest.ManifestEdit;
 import dev.varve.storage.manifest.ManifestState;
@@ -19,7 +23,6 @@ import dev.varve.storage.manifest.ReplayStart;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -35,11 +38,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Changes the set of files that make up the index. A change is one edit of the manifest, which adds and removes tables,
- * moves the checkpoint, and drops segments that nothing needs any more. Then readers get a new version. Dropped files
- * are deleted when no version or pin uses them.
+ * counts the live bytes of segments, and moves the checkpoint. Then readers get a new version. A further edit drops the
+ * segments without live bytes, once the {@link SegmentAudit} has confirmed that. Dropped files are deleted when no
+ * version or pin uses them.
  *
- * <p>Thread-safe. Changes are made one after another. Otherwise one could drop a segment to which another is about to
- * point.
+ * <p>Thread-safe. Changes are made one after another. Tables are read without the lock: once no table points to a
+ * segment before the checkpoint, no later table does.
  */
 public final class VersionEditor {
 
@@ -47,6 +51,12 @@ public final class VersionEditor {
 
     /** If a merge drops more segments than this, {@link #deleteUnused} deletes them. */
     private static final int FEW_SEGMENTS = 4;
+
+    /** An audit that reads no more tables than this is made at once. */
+    private static final int FEW_TABLES = 64;
+
+    /** A larger audit waits until it frees the size of all segments divided by this. */
+    private static final int AUDIT_DIVISOR = 256;
 
     private final FileDeleter deleter;
     private final Path directory;
@@ -56,14 +66,12 @@ public final class VersionEditor {
     private final Function<TableInfo, TableReader> tables;
     private final TableMerger merger;
     private final Damages damages;
+    private final SegmentAudit audit;
     private final boolean keepsLog;
     private final ReentrantLock lock = new ReentrantLock();
 
     /** True if the manifest may contain the current change, and so list its files. Guarded by lock. */
     private boolean named;
-
-    /** Segments that the manifest has dropped, but that may still be read. Guarded by lock. */
-    private final Set<Long> dropped = new HashSet<>();
 
     /** The deletions that wait for {@link #deleteUnused}. Its monitor is held while one runs. */
     private final Queue<Runnable> unused = new ConcurrentLinkedQueue<>();
@@ -94,6 +102,7 @@ public final class VersionEditor {
         this.tables = tables;
         this.merger = merger;
         this.damages = damages;
+        this.audit = new SegmentAudit(damages);
         this.keepsLog = keepsLog;
     }
 
@@ -107,23 +116,49 @@ public final class VersionEditor {
             List<TableInfo> added = written.tables();
             TableReader reader = added.isEmpty() ? null : tables.apply(added.getFirst());
             List<ManifestEdit> edits = new ArrayList<>();
-            added.forEach(info -> edits.add(new ManifestEdit.TableAdded(info)));
+            added.forEach(info -> edits.add(added(info, written)));
+            count(edits, written, SegmentBytes.NONE);
             ReplayStart checkpoint = checkpoint(frozen.through());
             edits.add(new ManifestEdit.Checkpointed(checkpoint));
-            if (!keepsLog) {
+            if (keepsLog) {
+                var _ = addLogBegin(edits, checkpoint);
+            } else {
                 log.retention().truncate(log, checkpoint.appliedIndex());
             }
-            List<Segment> obsolete = obsoleteSegments(checkpoint, added, Set.of());
-            if (keepsLog) {
-                obsolete = withLogBegin(edits, checkpoint, obsolete);
-            }
-            append(edits, obsolete, disposal -> {
+            append(edits, List.of(), disposal -> {
                 if (reader != null) {
                     versions.prepare(reader);
                 }
                 versions.flushed(frozen, reader, disposal);
             });
         });
+        releaseAfterChange(false, false);
+    }
+
+    private static ManifestEdit added(TableInfo table, MergeResult result) {
+        return new ManifestEdit.TableAdded(table, result.segments().get(table.id()));
+    }
+
+    /** Adds the edit that counts the bytes of new tables, less those of the tables that they replace. */
+    private static void count(List<ManifestEdit> edits, MergeResult result, SegmentBytes replaced) {
+        SegmentBytes differences = result.segments().values().stream()
+                .reduce(SegmentBytes.NONE, SegmentBytes::plus)
+                .minus(replaced);
+        if (!differences.isEmpty()) {
+            edits.add(new ManifestEdit.LiveBytesChanged(differences));
+        }
+    }
+
+    /** The change has succeeded, whatever happens here. */
+    private void releaseAfterChange(boolean recounts, boolean defers) {
+        try {
+            if (recounts) {
+                recount();
+            }
+            release(defers ? Release.AFTER_MERGE : Release.WORTHWHILE);
+        } catch (IOException e) {
+            logger.warn("segments that are not needed cannot be removed now: {}", e.getMessage());
+        }
     }
 
     /**
@@ -149,6 +184,41 @@ public final class VersionEditor {
         }
     }
 
+    /**
+     * Returns the {@linkplain ManifestState#shipped shipped} form of a pinned state.
+     *
+     * @throws IOException if a table points to a segment that it would lack. The counters have then been corrected
+     */
+    public ManifestState shipped(Pinned pinned) throws IOException {
+        ManifestState shipped = pinned.state().shipped();
+        Set<Long> kept = Set.copyOf(shipped.segments());
+        List<FileName> omitted = pinned.state().segments().stream()
+                .filter(id -> !kept.contains(id))
+                .map(id -> new FileName(FileKind.LOG, id))
+                .toList();
+        if (!audit.referenced(SegmentAudit.suspects(pinned.pin().tables(), omitted), omitted)
+                .isEmpty()) {
+            recount();
+            throw new IOException("the manifest had a wrong count of live bytes, which is now corrected; try again");
+        }
+        return shipped;
+    }
+
+    /** Computes the live bytes of all segments from the tables, and corrects the manifest where it differs. */
+    public void recount() throws IOException {
+        synchronized (audit) { // Other edits may come in between, since they add differences too.
+            SegmentBytes correction;
+            try (Pinned pinned = pin()) {
+                correction = audit.count(pinned.pin().tables().all())
+                        .correction(pinned.state().liveBytes().bySegment());
+            }
+            if (!correction.isEmpty()) {
+                logger.warn("correcting the count of live bytes of {} segments from the tables", correction.size());
+                manifest.append(List.of(new ManifestEdit.LiveBytesChanged(correction)));
+            }
+        }
+    }
+
     /** Records a move: the upper tables of a compaction join the next level without being rewritten. */
     public void moved(Compaction compaction) throws IOException {
         int level = compaction.level() + 1;
@@ -171,39 +241,32 @@ public final class VersionEditor {
      * @param level the level of the result
      */
     public void merged(Set<Long> inputs, int level, MergeResult result) throws IOException {
+        List<TableReader> old = readers(inputs);
+        SegmentAudit.Count replaced = audit.count(old);
         change(result, () -> {
             List<ManifestEdit> edits = new ArrayList<>();
             result.values().forEach(info -> edits.add(new ManifestEdit.ValueSegmentAdded(info)));
             inputs.forEach(id -> edits.add(new ManifestEdit.TableRemoved(id)));
             for (TableInfo table : result.tables()) {
-                edits.add(new ManifestEdit.TableAdded(table));
+                edits.add(added(table, result));
                 edits.add(new ManifestEdit.TableMoved(table.id(), level));
             }
             if (level == 0) {
                 edits.addAll(behind(inputs));
             }
-            List<Segment> obsolete = obsoleteSegments(lastCheckpoint(), result.tables(), inputs);
-            if (keepsLog && obsolete.stream().anyMatch(Segment::isLog)) {
-                // The start of the log may have moved since the last flush, and freed these segments.
-                obsolete = withLogBegin(edits, lastCheckpoint(), obsolete);
-            }
-            List<TableReader> old = readers(inputs);
+            count(edits, result, replaced.bytes());
             List<TableReader> added = result.tables().stream().map(tables).toList();
             added.forEach(table -> table.setLevel(level)); // Before one is opened, and takes memory for its filter.
-            boolean many = obsolete.size() > FEW_SEGMENTS;
-            append(edits, obsolete, deletion -> {
-                Runnable disposal = many ? defer(deletion) : deletion;
+            append(edits, List.of(), _ -> {
                 added.forEach(versions::prepare);
                 versions.replaced(
                         tables -> level == 0
                                 ? tables.withGathered(Set.copyOf(old), added)
                                 : tables.with(Set.copyOf(old), added, level),
-                        () -> {
-                            old.forEach(this::remove);
-                            disposal.run();
-                        });
+                        () -> old.forEach(this::remove));
             });
         });
+        releaseAfterChange(!replaced.isWhole(), true);
     }
 
     /** Returns an action that leaves a deletion to {@link #deleteUnused}, unless writes wait for the space. */
@@ -259,49 +322,113 @@ public final class VersionEditor {
         return edits;
     }
 
+    /** The occasions to drop segments. */
+    private enum Release {
+        /** Only if the audit is cheap, frees much, or writes wait for the space. */
+        WORTHWHILE,
+        /** The same, and many segments are left to {@link #deleteUnused}. */
+        AFTER_MERGE,
+        /** Whatever the audit costs. */
+        ALL,
+        /** The same, and the checkpoint moves past a sealed segment that stays. */
+        SEALED
+    }
+
     /**
      * Drops the segments that nothing needs any more. A segment also counts as such if the checkpoint is at its end and
-     * the log continues in the next one.
+     * the log continues in the next one. In a large store, a few such segments may wait for more.
      */
     public void release() throws IOException {
-        release(false);
+        release(Release.WORTHWHILE);
     }
 
-    /** Like {@link #release()}, but also moves the checkpoint past a segment that stays. It can then be collected. */
+    /** Like {@link #release()}, but no segment waits. */
+    public void releaseAll() throws IOException {
+        release(Release.ALL);
+    }
+
+    /** Like {@link #releaseAll}, but also moves the checkpoint past a segment that stays. It can then be collected. */
     public void releaseSealed() throws IOException {
-        release(true);
+        release(Release.SEALED);
     }
 
-    private void release(boolean passesSeal) throws IOException {
+    /** Like {@link #releaseAll}; returns true if the given segment no longer belongs to the store. */
+    public boolean release(long segmentId) throws IOException {
+        releaseAll();
+        ManifestState now = manifest.state();
+        return !now.segments().contains(segmentId) && now.values().stream().noneMatch(info -> info.id() == segmentId);
+    }
+
+    private void release(Release occasion) throws IOException {
+        Set<Long> confirmed = unreferenced(occasion == Release.ALL || occasion == Release.SEALED);
+        if (confirmed.isEmpty() && occasion != Release.SEALED) {
+            return;
+        }
         lock.lock();
         try {
             ReplayStart last = lastCheckpoint();
             ReplayStart checkpoint = behindSeal(last);
-            List<Segment> obsolete = obsoleteSegments(checkpoint, List.of(), Set.of());
-            if (!obsolete.isEmpty() || (passesSeal && checkpoint.segmentId() != last.segmentId())) {
-                List<ManifestEdit> edits = new ArrayList<>();
-                edits.add(new ManifestEdit.Checkpointed(checkpoint));
-                if (keepsLog) {
-                    obsolete = withLogBegin(edits, checkpoint, obsolete);
+            List<Segment> obsolete = droppable(checkpoint)
+                    .filter(segment -> confirmed.contains(segment.id()))
+                    .toList();
+            if (!obsolete.isEmpty() || (occasion == Release.SEALED && checkpoint.segmentId() != last.segmentId())) {
+                List<ManifestEdit> edits = new ArrayList<>(List.of(new ManifestEdit.Checkpointed(checkpoint)));
+                if (keepsLog && !addLogBegin(edits, checkpoint)) {
+                    obsolete = obsolete.stream()
+                            .filter(segment -> !segment.isLog())
+                            .toList();
                 }
-                append(edits, obsolete, disposal -> versions.replaced(tables -> tables, disposal));
+                boolean defers = occasion == Release.AFTER_MERGE && obsolete.size() > FEW_SEGMENTS;
+                append(
+                        edits,
+                        obsolete,
+                        deletion -> versions.replaced(tables -> tables, defers ? defer(deletion) : deletion));
             }
         } finally {
             lock.unlock();
         }
     }
 
-    /** Like {@link #release()}; returns true if the given segment no longer belongs to the store. */
-    public boolean release(long segmentId) throws IOException {
+    /** Returns the ids of droppable segments to which no table points, according to the counters and the tables. */
+    private Set<Long> unreferenced(boolean atAnyCost) throws IOException {
+        List<Segment> candidates;
+        VersionSet.Pin pin;
         lock.lock();
         try {
-            release();
-            ManifestState now = manifest.state();
-            return !now.segments().contains(segmentId)
-                    && now.values().stream().noneMatch(info -> info.id() == segmentId);
+            SegmentBytes live = manifest.state().liveBytes().bySegment();
+            candidates = droppable(behindSeal(lastCheckpoint()))
+                    .filter(segment -> live.bytesIn(segment.id()) == 0)
+                    .toList();
+            if (candidates.isEmpty()) {
+                return Set.of();
+            }
+            pin = versions.pin();
         } finally {
             lock.unlock();
         }
+        List<FileName> names = candidates.stream().map(Segment::name).toList();
+        Set<Long> referenced;
+        try (pin) {
+            List<TableReader> suspects = SegmentAudit.suspects(pin.tables(), names);
+            if (!atAnyCost && suspects.size() > FEW_TABLES && !freesMuch(candidates)) {
+                return Set.of();
+            }
+            referenced = audit.referenced(suspects, names);
+        }
+        if (!referenced.isEmpty()) {
+            logger.error("tables point into {} segments whose count of live bytes is 0; they stay", referenced.size());
+            recount();
+        }
+        return names.stream()
+                .map(FileName::id)
+                .filter(id -> !referenced.contains(id))
+                .collect(Collectors.toSet());
+    }
+
+    private boolean freesMuch(List<Segment> segments) {
+        return log.space().diskFull()
+                || segments.stream().mapToLong(Segment::end).sum()
+                        >= log.segments().bytes() / AUDIT_DIVISOR;
     }
 
     /** Moves the checkpoint to the next segment if only a seal is between. */
@@ -319,11 +446,23 @@ public final class VersionEditor {
         return checkpoint;
     }
 
-    /** The segments whose values may be moved: log segments that only tables may need, and all value segments. */
-    public List<Segment> collectable() {
+    /**
+     * The tables and segments at one moment.
+     *
+     * @param state the state of the manifest
+     * @param collectable the segments whose values may be moved: log segments that only tables may need, and all value
+     *     segments
+     */
+    public record Files(Levels tables, ManifestState state, List<Segment> collectable) {}
+
+    /** Returns the current files, without keeping them from being deleted. */
+    public Files files() {
         lock.lock();
         try {
-            return droppable(lastCheckpoint()).toList();
+            return new Files(
+                    versions.tables(),
+                    manifest.state(),
+                    droppable(lastCheckpoint()).toList());
         } finally {
             lock.unlock();
         }
@@ -381,7 +520,6 @@ public final class VersionEditor {
             throw e;
         }
         try {
-            dropping.forEach(segment -> dropped.add(segment.id()));
             version.accept(() -> dropping.forEach(this::remove));
         } catch (RuntimeException | Error e) {
             manifest.fail(e);
@@ -404,18 +542,16 @@ public final class VersionEditor {
     }
 
     /**
-     * Adds an edit with the start of the log, and returns the segments that may then be dropped. If the first entry is
-     * damaged, the manifest keeps its start of the log, and no log segment is dropped. So damage does not keep
-     * memtables from being flushed.
+     * Adds an edit with the start of the log. Returns false if the first entry is damaged. The manifest then keeps its
+     * start of the log, and no log segment may be dropped. So damage does not keep memtables from being flushed.
      */
-    private List<Segment> withLogBegin(List<ManifestEdit> edits, ReplayStart checkpoint, List<Segment> obsolete)
-            throws IOException {
+    private boolean addLogBegin(List<ManifestEdit> edits, ReplayStart checkpoint) throws IOException {
         try {
             edits.add(logBegins(checkpoint));
-            return obsolete;
+            return true;
         } catch (CorruptionException e) {
             damages.met(e);
-            return obsolete.stream().filter(segment -> !segment.isLog()).toList();
+            return false;
         }
     }
 
@@ -449,20 +585,6 @@ public final class VersionEditor {
                 LogPosition.offset(position));
     }
 
-    /** The droppable segments to which no table points. */
-    private List<Segment> obsoleteSegments(ReplayStart checkpoint, List<TableInfo> added, Set<Long> removed) {
-        Set<Long> referenced = new HashSet<>();
-        for (TableReader table : versions.current().tables().all()) {
-            if (!removed.contains(table.info().id())) {
-                referenced.addAll(table.info().segmentBytes().keySet());
-            }
-        }
-        added.forEach(table -> referenced.addAll(table.segmentBytes().keySet()));
-        return droppable(checkpoint)
-                .filter(segment -> !referenced.contains(segment.id()))
-                .toList();
-    }
-
     /**
      * The segments that may be dropped once no table points to them. These are log segments before the checkpoint and
      * before the entries that are kept for other members or for readers, and value segments that the manifest lists.
@@ -473,11 +595,10 @@ public final class VersionEditor {
         int limit = begin == null ? 0 : begin.number();
         int oldest = log.oldestEntrySegment();
         int below = oldest < 0 ? limit : Math.min(limit, oldest);
-        Set<Long> values = new HashSet<>();
-        manifest.state().values().forEach(info -> values.add(info.id()));
-        return log.segments().all().stream()
-                .filter(segment -> segment.isLog() ? segment.number() < below : values.contains(segment.id()))
-                .filter(segment -> !dropped.contains(segment.id()));
+        ManifestState state = manifest.state();
+        return Stream.concat(state.segments().stream(), state.values().stream().map(ValueSegmentInfo::id))
+                .map(id -> log.segments().find(id.longValue()))
+                .filter(segment -> segment != null && (!segment.isLog() || segment.number() < below));
     }
 
     private void remove(TableReader table) {

@@ -3,6 +3,7 @@ package dev.varve.storage.compaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.compaction.SpaceUse.Collectable;
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -10,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +19,9 @@ class CollectionPickerTest {
     private static final int ALL = Integer.MAX_VALUE;
     private final CollectionPicker picker = new CollectionPicker(100);
 
-    private static TableInfo table(long id, int from, int to, long entries, Map<Long, Long> uses) {
+    private final MadeUpTables facts = new MadeUpTables();
+
+    private TableInfo table(long id, int from, int to, long entries, Map<Long, Long> uses) {
         return new TableInfo(
                 id,
                 entries,
@@ -29,7 +31,7 @@ class CollectionPickerTest {
                 new byte[] {(byte) to},
                 10 * id,
                 10 * id + 9,
-                new TreeMap<>(uses));
+                facts.list(id, uses));
     }
 
     private static List<List<TableInfo>> levels(List<TableInfo> zero, List<TableInfo> one) {
@@ -40,6 +42,16 @@ class CollectionPickerTest {
         return levels;
     }
 
+    private CollectionStep pick(
+            List<List<TableInfo>> levels,
+            List<Collectable> segments,
+            long otherBytes,
+            Set<Long> begun,
+            int most,
+            Set<Long> held) {
+        return picker.pick(levels, segments, facts.use(levels, segments, otherBytes, _ -> 1), begun, most, held, facts);
+    }
+
     private static Collectable log(long id) {
         return new Collectable(id, 1000, 1000);
     }
@@ -48,8 +60,7 @@ class CollectionPickerTest {
     void nothingIsDoneWhileLittleIsDead() {
         List<List<TableInfo>> levels =
                 levels(List.of(), List.of(table(9, 1, 5, 10, Map.of(1L, 800L, 2L, 900L, 3L, 800L))));
-        assertThat(picker.pick(
-                        levels, List.of(log(1), log(2), log(3)), 0, Set.of(), ALL, Set.of(), TableInfo::maxRevision))
+        assertThat(pick(levels, List.of(log(1), log(2), log(3)), 0, Set.of(), ALL, Set.of()))
                 .isNull();
     }
 
@@ -60,8 +71,7 @@ class CollectionPickerTest {
                 List.of(
                         table(8, 1, 5, 10, Map.of(1L, 100L, 2L, 500L, 3L, 900L)),
                         table(9, 6, 9, 10, Map.of(1L, 100L, 2L, 100L, 3L, 100L))));
-        CollectionStep next = picker.pick(
-                levels, List.of(log(1), log(2), log(3)), 0, Set.of(), ALL, Set.of(), TableInfo::maxRevision);
+        CollectionStep next = pick(levels, List.of(log(1), log(2), log(3)), 0, Set.of(), ALL, Set.of());
         assertThat(next)
                 .isEqualTo(new CollectionStep(
                         Set.of(1L), Compaction.rewriting(1, levels.get(1).getFirst())));
@@ -72,35 +82,14 @@ class CollectionPickerTest {
         TableInfo first = table(8, 1, 5, 10, Map.of(1L, 900L));
         TableInfo second = table(9, 6, 9, 10, Map.of(1L, 90L, 2L, 900L));
         List<Collectable> segments = List.of(log(1), log(2));
-        assertThat(picker.pick(
-                        levels(List.of(), List.of(first, second)),
-                        segments,
-                        0,
-                        Set.of(1L),
-                        ALL,
-                        Set.of(),
-                        TableInfo::maxRevision))
+        assertThat(pick(levels(List.of(), List.of(first, second)), segments, 0, Set.of(1L), ALL, Set.of()))
                 .as("although little is dead by now")
                 .isEqualTo(new CollectionStep(Set.of(1L), Compaction.rewriting(1, first)));
         TableInfo rewritten = table(10, 1, 5, 10, Map.of(3L, 900L));
-        assertThat(picker.pick(
-                        levels(List.of(), List.of(rewritten, second)),
-                        segments,
-                        0,
-                        Set.of(1L),
-                        ALL,
-                        Set.of(),
-                        TableInfo::maxRevision))
+        assertThat(pick(levels(List.of(), List.of(rewritten, second)), segments, 0, Set.of(1L), ALL, Set.of()))
                 .isEqualTo(new CollectionStep(Set.of(1L), Compaction.rewriting(1, second)));
         TableInfo last = table(11, 6, 9, 10, Map.of(2L, 900L));
-        assertThat(picker.pick(
-                        levels(List.of(), List.of(rewritten, last)),
-                        segments,
-                        900,
-                        Set.of(1L),
-                        ALL,
-                        Set.of(),
-                        TableInfo::maxRevision))
+        assertThat(pick(levels(List.of(), List.of(rewritten, last)), segments, 900, Set.of(1L), ALL, Set.of()))
                 .isNull();
     }
 
@@ -110,21 +99,36 @@ class CollectionPickerTest {
         TableInfo second = table(9, 6, 9, 10, Map.of(1L, 10L, 2L, 10L));
         List<List<TableInfo>> levels = levels(List.of(), List.of(first, second));
         List<Collectable> segments = List.of(log(1), log(2));
-        assertThat(picker.pick(levels, segments, 0, Set.of(1L), 0, Set.of(8L), TableInfo::maxRevision))
+        assertThat(pick(levels, segments, 0, Set.of(1L), 0, Set.of(8L)))
                 .isEqualTo(new CollectionStep(Set.of(1L), Compaction.rewriting(1, second)));
-        assertThat(picker.pick(levels, segments, 0, Set.of(1L), 0, Set.of(8L, 9L), TableInfo::maxRevision))
-                .isNull();
-        assertThat(picker.pick(levels, segments, 0, Set.of(), 0, Set.of(8L), TableInfo::maxRevision))
+        assertThat(pick(levels, segments, 0, Set.of(1L), 0, Set.of(8L, 9L))).isNull();
+        assertThat(pick(levels, segments, 0, Set.of(), 0, Set.of(8L)))
                 .as("much is dead")
                 .isNull();
-        assertThat(picker.pick(levels, segments, 0, Set.of(), ALL, Set.of(8L), TableInfo::maxRevision))
-                .isNotNull();
+        assertThat(pick(levels, segments, 0, Set.of(), ALL, Set.of(8L))).isNotNull();
+    }
+
+    @Test
+    void aPassThatIsNearlyDoneTakesFurtherVictimsWhileTheFilesStayLarge() {
+        TableInfo older = table(8, 6, 9, 10, Map.of(1L, 10L, 2L, 30L, 3L, 1000L));
+        TableInfo newer = table(9, 1, 5, 10, Map.of(2L, 30L, 4L, 400L));
+        List<List<TableInfo>> levels = levels(List.of(), List.of(newer, older));
+        List<Collectable> segments = List.of(log(1), log(2), log(3), log(4));
+
+        assertThat(pick(levels, segments, 0, Set.of(1L), 0, Set.of()))
+                .isEqualTo(new CollectionStep(Set.of(1L, 2L), Compaction.rewriting(1, older)));
+        assertThat(pick(levels, segments, 9_000, Set.of(1L), 0, Set.of()).victims())
+                .as("beside much live data")
+                .containsExactly(1L);
+        assertThat(pick(levels, segments, 0, Set.of(1L), 1, Set.of()).victims())
+                .as("on a full disk")
+                .containsExactly(1L);
     }
 
     @Test
     void levelZeroIsMergedIfItPointsToAVictim() {
         List<List<TableInfo>> levels = levels(List.of(table(9, 1, 5, 10, Map.of(1L, 100L))), List.of());
-        assertThat(picker.pick(levels, List.of(log(1)), 0, Set.of(), ALL, Set.of(), TableInfo::maxRevision))
+        assertThat(pick(levels, List.of(log(1)), 0, Set.of(), ALL, Set.of()))
                 .isEqualTo(new CollectionStep(Set.of(1L), new Compaction(0, levels.getFirst(), List.of())));
     }
 
@@ -133,7 +137,7 @@ class CollectionPickerTest {
         List<List<TableInfo>> levels =
                 levels(List.of(), List.of(table(9, 1, 5, 10, Map.of(1L, 300L, 2L, 200L, 3L, 100L))));
         List<Collectable> segments = List.of(log(1), log(2), log(3));
-        assertThat(picker.pick(levels, segments, 0, Set.of(), 1, Set.of(), TableInfo::maxRevision))
+        assertThat(pick(levels, segments, 0, Set.of(), 1, Set.of()))
                 .isEqualTo(new CollectionStep(
                         Set.of(3L), Compaction.rewriting(1, levels.get(1).getFirst())));
     }
@@ -143,23 +147,10 @@ class CollectionPickerTest {
         TableInfo tombstones = table(20, 1, 9, 90, Map.of());
         TableInfo hidden = table(9, 1, 5, 100, Map.of(1L, 1000L));
         List<Collectable> segments = List.of(log(1));
-        assertThat(picker.pick(
-                        levels(List.of(tombstones), List.of(hidden)),
-                        segments,
-                        0,
-                        Set.of(),
-                        ALL,
-                        Set.of(),
-                        TableInfo::maxRevision))
+        assertThat(pick(levels(List.of(tombstones), List.of(hidden)), segments, 0, Set.of(), ALL, Set.of()))
                 .isEqualTo(new CollectionStep(Set.of(), Compaction.rewriting(1, hidden)));
-        assertThat(picker.pick(
-                        levels(List.of(tombstones), List.of(hidden)),
-                        segments,
-                        0,
-                        Set.of(),
-                        ALL,
-                        Set.of(),
-                        table -> 209))
+        facts.regarded.put(hidden.id(), 209L);
+        assertThat(pick(levels(List.of(tombstones), List.of(hidden)), segments, 0, Set.of(), ALL, Set.of()))
                 .as("what was regarded when the table was written hides nothing now")
                 .isNull();
     }
@@ -168,7 +159,7 @@ class CollectionPickerTest {
     void tablesOfLevelZeroThatHideEachOtherAreMerged() {
         List<List<TableInfo>> levels =
                 levels(List.of(table(12, 1, 9, 100, Map.of()), table(11, 1, 9, 100, Map.of(1L, 1000L))), List.of());
-        assertThat(picker.pick(levels, List.of(log(1)), 0, Set.of(), ALL, Set.of(), TableInfo::maxRevision))
+        assertThat(pick(levels, List.of(log(1)), 0, Set.of(), ALL, Set.of()))
                 .isEqualTo(new CollectionStep(Set.of(), new Compaction(0, levels.getFirst(), List.of())));
     }
 
@@ -176,10 +167,8 @@ class CollectionPickerTest {
     void compressionMakesRoom() {
         Collectable moved = new Collectable(1, 1000, 2000);
         List<List<TableInfo>> levels = levels(List.of(), List.of(table(9, 1, 5, 10, Map.of(1L, 600L))));
-        assertThat(picker.pick(levels, List.of(moved), 0, Set.of(), ALL, Set.of(), TableInfo::maxRevision))
-                .isNull();
-        assertThat(picker.pick(levels, List.of(log(1)), 0, Set.of(), ALL, Set.of(), TableInfo::maxRevision))
-                .isNotNull();
+        assertThat(pick(levels, List.of(moved), 0, Set.of(), ALL, Set.of())).isNull();
+        assertThat(pick(levels, List.of(log(1)), 0, Set.of(), ALL, Set.of())).isNotNull();
     }
 
     @Test
@@ -187,7 +176,7 @@ class CollectionPickerTest {
         List<List<TableInfo>> levels = levels(
                 List.of(), List.of(table(9, 1, 5, 10, Map.of(1L, 100L, 2L, 100L, 3L, 100L, 4L, 900L, 5L, 900L))));
         List<Collectable> segments = List.of(log(1), log(2), log(3), log(4), log(5));
-        assertThat(picker.pick(levels, segments, 0, Set.of(), ALL, Set.of(), TableInfo::maxRevision))
+        assertThat(pick(levels, segments, 0, Set.of(), ALL, Set.of()))
                 .as("a pass for each would write the index three times")
                 .isEqualTo(new CollectionStep(
                         Set.of(1L, 2L, 3L),
@@ -195,7 +184,7 @@ class CollectionPickerTest {
     }
 
     private static SpaceUse use(double amplification) {
-        return new SpaceUse((long) (1_000_000 * amplification), 1_100_000, 300_000, 100_000, Map.of());
+        return new SpaceUse((long) (1_000_000 * amplification), 1_100_000, 300_000, 100_000, SegmentBytes.NONE);
     }
 
     @Test
@@ -216,8 +205,7 @@ class CollectionPickerTest {
         double[] hidden = new double[2];
         for (int half = 0; half < 2; half++) {
             double share = half == 0 ? 1 : 0.5;
-            SpaceUse use = SpaceUse.of(
-                    levels, List.of(log(1), log(2)), 0, TableInfo::maxRevision, table -> table.id() == 9 ? share : 1);
+            SpaceUse use = facts.use(levels, List.of(log(1), log(2)), 0, table -> table.id() == 9 ? share : 1);
             assertThat(use.hiddenBytes()).as("may be").isEqualTo(1000);
             hidden[half] = use.likelyHiddenBytes();
         }
@@ -227,18 +215,18 @@ class CollectionPickerTest {
 
     @Test
     void whatNewKeysCannotHideIsNoDebt() {
-        assertThat(picker.debt(new SpaceUse(1_500_000, 1_100_000, 300_000, 100_000, Map.of())))
+        assertThat(picker.debt(new SpaceUse(1_500_000, 1_100_000, 300_000, 100_000, SegmentBytes.NONE)))
                 .isPositive();
-        assertThat(picker.debt(new SpaceUse(1_500_000, 1_100_000, 300_000, 0, Map.of())))
+        assertThat(picker.debt(new SpaceUse(1_500_000, 1_100_000, 300_000, 0, SegmentBytes.NONE)))
                 .isZero();
     }
 
     @Test
     void aFewSegmentsAreNoDebtHoweverLittleIsLive() {
         CollectionPicker picker = new CollectionPicker(250);
-        assertThat(picker.debt(new SpaceUse(1000, 0, 0, 0, Map.of()))).isZero();
-        assertThat(picker.debt(new SpaceUse(1500, 0, 0, 0, Map.of()))).isEqualTo(0.5);
-        assertThat(picker.debt(new SpaceUse(0, 0, 0, 0, Map.of()))).isZero();
+        assertThat(picker.debt(new SpaceUse(1000, 0, 0, 0, SegmentBytes.NONE))).isZero();
+        assertThat(picker.debt(new SpaceUse(1500, 0, 0, 0, SegmentBytes.NONE))).isEqualTo(0.5);
+        assertThat(picker.debt(new SpaceUse(0, 0, 0, 0, SegmentBytes.NONE))).isZero();
     }
 
     // ------------------------------------------------------------------------------------------------ at work
@@ -297,7 +285,7 @@ class CollectionPickerTest {
         int keys = 6_000;
         CollectionSimulation store = filled(keys, 1040);
         store.setRoomBytes(roomBytes);
-        store.overwrite(keys, new Random(2));
+        store.outrun(keys / 2, new Random(2));
         return store.largestRiseOfDebt();
     }
 

@@ -39,12 +39,13 @@ final class CollectionSimulation {
     private final TreeMap<Integer, Ref> truth = new TreeMap<>();
     private long ids;
     private long revision;
-    private final Map<Long, Long> regarded = new HashMap<>();
+    private final MadeUpTables facts = new MadeUpTables();
     private Segment active = new Segment(true);
     private Set<Long> victims = Set.of();
     private long pass;
     private CollectionPass progress = CollectionPass.NONE;
     private long roomBytes = Long.MAX_VALUE;
+    private boolean isPaused;
 
     /** The debt before each step, by pass. */
     private final Map<Long, List<Double>> debts = new TreeMap<>();
@@ -111,7 +112,7 @@ final class CollectionSimulation {
                     bytes(entries.lastKey()),
                     revisions.getMin(),
                     revisions.getMax(),
-                    uses);
+                    facts.list(ids, uses));
             writtenToIndex += info.sizeBytes();
         }
     }
@@ -197,6 +198,9 @@ final class CollectionSimulation {
             merge(due);
             return true;
         }
+        if (isPaused) {
+            return false;
+        }
         long other = segments.values().stream()
                 .filter(segment -> !collectable(segment))
                 .mapToLong(segment -> segment.size)
@@ -205,12 +209,11 @@ final class CollectionSimulation {
                 .filter(this::collectable)
                 .map(segment -> new Collectable(segment.id, segment.size, segment.original))
                 .toList();
-        CollectionStep next =
-                picker.pick(infos(), candidates, other, victims, Integer.MAX_VALUE, Set.of(), this::regarded);
-        SpaceUse use = SpaceUse.of(infos(), candidates, other, this::regarded, _ -> 1);
+        SpaceUse use = facts.use(infos(), candidates, other, _ -> 1);
+        CollectionStep next = picker.pick(infos(), candidates, use, victims, Integer.MAX_VALUE, Set.of(), facts);
         if (next != null && !victims.containsAll(next.victims())) {
             pass++;
-            progress = CollectionPass.start(next.victims(), candidates, use, roomBytes);
+            progress = progress.with(next.victims(), candidates, use, roomBytes);
         }
         if (next != null && !next.victims().isEmpty()) {
             debts.computeIfAbsent(pass, _ -> new ArrayList<>())
@@ -226,10 +229,6 @@ final class CollectionSimulation {
             merge(next.step());
         }
         return true;
-    }
-
-    private long regarded(TableInfo table) {
-        return regarded.getOrDefault(table.id(), table.maxRevision());
     }
 
     private boolean collectable(Segment segment) {
@@ -279,7 +278,7 @@ final class CollectionSimulation {
                 .max()
                 .orElse(0);
         for (Table written : output(level, left)) {
-            regarded.put(written.info.id(), Math.max(newest, regarded(info)));
+            facts.regarded.put(written.info.id(), Math.max(newest, facts.regarded(info)));
         }
     }
 
@@ -330,8 +329,7 @@ final class CollectionSimulation {
     private void dropUnreferenced() {
         Set<Long> used = new HashSet<>();
         memtable.values().forEach(ref -> used.add(ref.segment));
-        levels.forEach(tables ->
-                tables.forEach(table -> used.addAll(table.info.segmentBytes().keySet())));
+        used.addAll(facts.referenced(infos()).keySet());
         used.add(active.id);
         segments.keySet().retainAll(used);
     }
@@ -356,6 +354,14 @@ final class CollectionSimulation {
     double space() {
         long live = Math.max(1, truth.size()) * (long) FRAME_BYTES;
         return (double) fileBytes() / live;
+    }
+
+    /** Overwrites keys faster than collection can follow, and then lets it catch up. */
+    void outrun(int writes, RandomGenerator random) {
+        isPaused = true;
+        overwrite(writes, random);
+        isPaused = false;
+        flush();
     }
 
     void setRoomBytes(long bytes) {

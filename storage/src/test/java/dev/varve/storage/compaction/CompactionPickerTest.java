@@ -3,14 +3,12 @@ package dev.varve.storage.compaction;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.index.DeadlineSpan;
-import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -37,7 +35,7 @@ class CompactionPickerTest {
     }
 
     private TableInfo table(String smallest, String largest, long bytes) {
-        return new TableInfo(++lastId, bytes, 1, 0, bytes(smallest), bytes(largest), 1, 1, new TreeMap<>());
+        return new TableInfo(++lastId, bytes, 1, 0, bytes(smallest), bytes(largest), 1, 1, 0);
     }
 
     private static byte[] bytes(String text) {
@@ -187,7 +185,7 @@ class CompactionPickerTest {
     @Test
     void tablesDoubleWithEachLevelUpToTheBytesOrEntriesOfAMemtable() {
         CompactionPicker large = new CompactionPicker(32 * 6400);
-        levels.get(1).add(new TableInfo(1, 6400, 400, 0, bytes("a"), bytes("z"), 1, 1, new TreeMap<>()));
+        levels.get(1).add(new TableInfo(1, 6400, 400, 0, bytes("a"), bytes("z"), 1, 1, 0));
         assertThat(IntStream.range(1, 7).mapToLong(level -> large.outputBytes(levels, level)))
                 .as("a memtable holds 3,200 entries")
                 .containsExactly(5600L, 11_200L, 22_400L, 44_800L, 44_800L, 44_800L);
@@ -302,19 +300,7 @@ class CompactionPickerTest {
 
     private TableInfo removing(int entries, int tombstones, int ranges) {
         return new TableInfo(
-                ++lastId,
-                TABLE,
-                entries,
-                tombstones,
-                ranges,
-                bytes("c"),
-                bytes("m"),
-                1,
-                1,
-                SegmentBytes.NONE,
-                0,
-                0,
-                DeadlineSpan.NONE);
+                ++lastId, TABLE, entries, tombstones, ranges, bytes("c"), bytes("m"), 1, 1, 0, 0, 0, DeadlineSpan.NONE);
     }
 
     @Test
@@ -397,8 +383,8 @@ class CompactionPickerTest {
     void aTableThatMostlyRemovesGoesFirst() {
         add(1, "a", "f", 6 * TABLE);
         TableInfo removing = table("g", "m", 2 * TABLE);
-        removing = new TableInfo(
-                removing.id(), 2 * TABLE, 10, 9, removing.smallestKey(), removing.largestKey(), 1, 1, new TreeMap<>());
+        removing =
+                new TableInfo(removing.id(), 2 * TABLE, 10, 9, removing.smallestKey(), removing.largestKey(), 1, 1, 0);
         levels.get(1).add(removing);
         add(2, "a", "f", TABLE);
         TableInfo below = add(2, "g", "m", 9 * TABLE);

@@ -9,14 +9,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a {@link CompactionPicker} makes of a store whose keys are written at random or in order, without any data: a table is a
- * range of the keys between 0 and 1, and how many of them it has. A merge of tables that hold the shares a, b, ... of
- * the keys of a range makes one with the share 1 - (1 - a)(1 - b)... of them.
+ * What a {@link CompactionPicker} makes of a store whose keys are written at random or in order, without any data: a
+ * table is a range of the keys between 0 and 1, and how many of them it has. A merge of tables that hold the shares a,
+ * b, ... of the keys of a range makes one with the share 1 - (1 - a)(1 - b)... of them.
  */
 final class CompactionSimulation {
 
@@ -216,7 +215,7 @@ final class CompactionSimulation {
                 key(Math.nextDown(to)),
                 1,
                 1,
-                new TreeMap<>());
+                0);
     }
 
     private static byte[] key(double at) {

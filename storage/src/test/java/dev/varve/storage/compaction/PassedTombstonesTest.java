@@ -7,7 +7,6 @@ import dev.varve.storage.index.TableInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -25,7 +24,7 @@ class PassedTombstonesTest {
     private TableInfo add(int level, char smallest, char largest) {
         byte[] from = {(byte) smallest};
         byte[] to = {(byte) largest};
-        TableInfo table = new TableInfo(++lastId, 1 << 20, ENTRIES, 100, from, to, 1, 1, new TreeMap<>());
+        TableInfo table = new TableInfo(++lastId, 1 << 20, ENTRIES, 100, from, to, 1, 1, 0);
         levels.get(level).add(table);
         return table;
     }

@@ -2,12 +2,12 @@ package dev.varve.storage.compaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import java.nio.ByteBuffer;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class SpaceUseTest {
@@ -23,7 +23,7 @@ class SpaceUseTest {
         for (int i = 0; i < count; i++) {
             int from = overlapping ? 0 : KEYS / count * i;
             int to = overlapping ? KEYS : from + KEYS / count - 1;
-            tables.add(new TableInfo(++ids, 1 << 20, 30_000, 0, key(from), key(to), 1, 1_000, Map.of()));
+            tables.add(new TableInfo(++ids, 1 << 20, 30_000, 0, key(from), key(to), 1, 1_000, 0));
         }
         return new AbstractList<>() {
             @Override
@@ -47,7 +47,7 @@ class SpaceUseTest {
         accesses = 0;
         List<List<TableInfo>> levels =
                 List.of(level(8, true), level(8, false), level(lastLevel / 8, false), level(lastLevel, false));
-        var _ = SpaceUse.of(levels, List.of(), 0, TableInfo::maxRevision, _ -> 1);
+        var _ = SpaceUse.of(levels, SegmentBytes.NONE, List.of(), 0, TableInfo::maxRevision, _ -> 1);
         return accesses;
     }
 

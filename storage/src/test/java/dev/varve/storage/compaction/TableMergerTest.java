@@ -2,6 +2,7 @@ package dev.varve.storage.compaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.StoreId;
@@ -69,6 +70,7 @@ class TableMergerTest {
                 directory,
                 STORE,
                 () -> ++lastId,
+                () -> ClusterLevel.HIGHEST,
                 segments,
                 values,
                 4 << 10,

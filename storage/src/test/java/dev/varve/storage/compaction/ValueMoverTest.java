@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -187,20 +188,35 @@ class ValueMoverTest {
 
     /** Else a pass over cold segments would wait for the device once for each value. */
     @Test
-    void segmentsThatAreMovedFromAreReadInLargerPieces() throws IOException {
+    void eachReadOfAValueIsAnnouncedWellAhead() throws IOException {
         SegmentSet segments = new SegmentSet();
         List<String> calls = new ArrayList<>();
         FileSystem files = InterceptedFiles.wrap(DiskFileSystem.instance(), (method, bytes) -> calls.add(method));
-        ValueSegments values =
-                new ValueSegments(files, directory, new StoreId(1, 2), () -> 1, 1 << 20, Codec.LZ4, segments);
+        AtomicLong ids = new AtomicLong();
+        ValueSegments values = new ValueSegments(
+                files, directory, new StoreId(1, 2), ids::incrementAndGet, 8 << 20, Codec.LZ4, segments);
+        List<IndexEntry> entries = new ArrayList<>();
         ValueMover writer =
-                new ValueMover(segments, values.newRun(), Set.of(), () -> true, 0, (key, length, entry) -> {});
+                new ValueMover(segments, values.newRun(), Set.of(), () -> true, 0, (_, _, entry) -> entries.add(entry));
         byte[] key = {0};
-        writer.add(IndexKey.of(Frames.USER, key), 2, inline(key, new byte[] {1}));
-        long written = writer.finish().getFirst().id();
-        assertThat(calls).doesNotContain("expectPiecewiseReads");
-        new ValueMover(segments, values.newRun(), Set.of(written), () -> true, 0, (other, length, entry) -> {});
-        assertThat(calls).contains("expectPiecewiseReads");
+        byte[] value = new byte[5_000];
+        new SplittableRandom(1).nextBytes(value);
+        for (int i = 0; i < 400; i++) {
+            writer.add(IndexKey.of(Frames.USER, key), 2, inline(key, value));
+        }
+        Set<Long> victims = Set.of(writer.finish().getFirst().id());
+        calls.clear();
+
+        ValueMover mover = new ValueMover(segments, values.newRun(), victims, () -> true, 0, (_, _, _) -> {});
+        for (int i = 0; i < entries.size(); i += 2) {
+            mover.add(IndexKey.of(Frames.USER, key), 2, entries.get(i));
+        }
+        mover.finish();
+
+        assertThat(mover.unreadable()).isEmpty();
+        assertThat(calls.indexOf("read")).isEqualTo(ValueMover.READS_AHEAD);
+        assertThat(calls).filteredOn("readAhead"::equals).hasSize(200);
+        assertThat(calls).filteredOn("read"::equals).hasSize(200);
         segments.close();
     }
 }

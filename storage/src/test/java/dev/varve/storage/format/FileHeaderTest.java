@@ -67,10 +67,10 @@ class FileHeaderTest {
 
     @Test
     void aFileThatOnlyNewerVersionsReadIsRefusedAsSuch() {
-        ByteBuffer newer = withChecksum(header().putShort(12, (short) 8).putShort(14, (short) 7));
+        ByteBuffer newer = withChecksum(header().putShort(12, (short) 9).putShort(14, (short) 8));
         assertThatThrownBy(() -> FileHeader.decode(newer, NAME))
                 .isInstanceOf(UnsupportedVersionException.class)
-                .hasMessage(NAME + " needs a newer Varve: its format is version 8, this program reads up to version 6");
+                .hasMessage(NAME + " needs a newer Varve: its format is version 9, this program reads up to version 7");
     }
 
     @Test

@@ -6,7 +6,6 @@ import com.sun.management.ThreadMXBean;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntConsumer;
@@ -62,9 +61,8 @@ class CacheGrowthTest {
     /** Opens a table with so many values, whose blocks are compressed to a tenth, and reads one block. */
     private static CacheDemand.Share openTable(CacheMemory memory, int entries) {
         long fileBytes = (long) entries * VALUE_BYTES / 10;
-        CacheDemand.Share share = memory.blocks()
-                .demand()
-                .open(new TableInfo(1, fileBytes, entries, 0, key(0), key(entries), 1, 1, Map.of()));
+        CacheDemand.Share share =
+                memory.blocks().demand().open(new TableInfo(1, fileBytes, entries, 0, key(0), key(entries), 1, 1, 0));
         share.loaded(400, 4000);
         return share;
     }

@@ -3,6 +3,7 @@ package dev.varve.storage.index;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.Hex;
 import dev.varve.storage.log.LogPosition;
@@ -17,7 +18,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class EntryCodecTest {
 
     /** Numbers of segments in this process, by their number in the dictionary. */
-    private static final int[] SEGMENTS = {40, 41};
+    private static final TableSegments SEGMENTS =
+            new TableSegments(new BlockHandle(0, 0), new long[] {40, 41}, 0, Math::toIntExact);
 
     private static ByteBuffer encoded(IndexEntry entry, int segment) {
         int value = entry.value() == null ? 0 : entry.value().length;
@@ -29,7 +31,7 @@ class EntryCodecTest {
 
     private static IndexEntry pointer(long revision, int offset, int valueLength, int checksum) {
         return new IndexEntry(
-                EntryKind.POINTER, revision, LogPosition.of(SEGMENTS[1], offset), valueLength, checksum, null);
+                EntryKind.POINTER, revision, LogPosition.of(SEGMENTS.number(1), offset), valueLength, checksum, null);
     }
 
     @Test
@@ -50,7 +52,7 @@ class EntryCodecTest {
         assertThat(EntryCodec.get(encoded(inline, 0), SEGMENTS).deadlineMicros())
                 .isEqualTo(deadline);
         IndexEntry pointer = new IndexEntry(EntryKind.POINTER, 300, 0, 500, 1, null, deadline, 0)
-                .movedTo(LogPosition.of(SEGMENTS[1], 200), Codec.LZ4.flags(), 90);
+                .movedTo(LogPosition.of(SEGMENTS.number(1), 200), Codec.LZ4.flags(), 90);
         assertThat(EntryCodec.get(encoded(pointer, 1), SEGMENTS)).isEqualTo(pointer);
         assertThat(pointer.frameBytes(3)).isEqualTo(14 + 8 + 4 + 3 + 90);
     }
@@ -70,8 +72,8 @@ class EntryCodecTest {
 
     @Test
     void aPointerToACompressedValueSaysHowLongItIsInItsPlace() throws Exception {
-        IndexEntry moved =
-                pointer(300, 7, 500, 0x01020304).movedTo(LogPosition.of(SEGMENTS[1], 200), Codec.LZ4.flags(), 90);
+        IndexEntry moved = pointer(300, 7, 500, 0x01020304)
+                .movedTo(LogPosition.of(SEGMENTS.number(1), 200), Codec.LZ4.flags(), 90);
         assertThat(Hex.of(encoded(moved, 1))).isEqualTo("0104" + "ac02" + "01" + "c801" + "f403" + "04030201" + "5a");
         assertThat(EntryCodec.get(encoded(moved, 1), SEGMENTS)).isEqualTo(moved);
         assertThat(moved.frameBytes(3)).isEqualTo(14 + 4 + 3 + 90);

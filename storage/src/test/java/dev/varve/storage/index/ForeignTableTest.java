@@ -20,7 +20,6 @@ import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.junit.jupiter.api.BeforeEach;
@@ -90,8 +89,7 @@ class ForeignTableTest {
         int size = file.position() + TableFooter.BYTES;
         file.put(new TableFooter(metaHandle, 1, root, entries).encode(NAME.id(), size));
         Files.write(directory.resolve(NAME.toString()), Arrays.copyOf(file.array(), size));
-        TableInfo info = new TableInfo(
-                NAME.id(), size, entries, 0, new byte[0], new byte[] {(byte) 0xff}, 0, 0, new TreeMap<>(Map.of()));
+        TableInfo info = new TableInfo(NAME.id(), size, entries, 0, new byte[0], new byte[] {(byte) 0xff}, 0, 0, 0);
         return new TableReader(
                 DiskFileSystem.instance(), directory, STORE, info, new SegmentSet(), new BlockCache(1 << 20));
     }
@@ -170,7 +168,7 @@ class ForeignTableTest {
         addTombstone("a", 1);
         properties.finish(NAME.id(), 0);
         add(properties, TableProperties.ENTRIES, new byte[] {1});
-        assertDamaged(1, "the dictionary of segments is missing");
+        assertDamaged(1, "the list of segments is missing or incomplete");
     }
 
     @Test
@@ -178,6 +176,6 @@ class ForeignTableTest {
         addTombstone("a", 1);
         properties.finish(NAME.id(), 0);
         add(properties, TableProperties.SEGMENTS, new byte[17]);
-        assertDamaged(1, "the dictionary of segments has 17 bytes");
+        assertDamaged(1, "the list of segments is missing or incomplete");
     }
 }

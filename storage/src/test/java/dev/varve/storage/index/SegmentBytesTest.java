@@ -56,8 +56,22 @@ class SegmentBytesTest {
     @Test
     void sumsWhatIsAskedFor() {
         SegmentBytes bytes = SegmentBytes.copyOf(example());
-        assertThat(bytes.sum(Set.of(-10L, 30L, 40L))).isEqualTo(4);
-        assertThat(bytes.sum(Set.of())).isZero();
+        assertThat(bytes.bytesIn(Set.of(-10L, 30L, 40L))).isEqualTo(4);
+        assertThat(bytes.bytesIn(Set.of())).isZero();
+    }
+
+    @Test
+    void mapsAreCombinedByIdWithoutZeroes() {
+        SegmentBytes bytes = SegmentBytes.copyOf(example());
+        SegmentBytes other = SegmentBytes.copyOf(Map.of(-20L, 5L, 20L, 2L, 30L, 1L, 40L, 7L));
+        assertThat(bytes.plus(other).pairs()).containsExactly(-20, 5, -10, 1, 20, 4, 30, 4, 40, 7);
+        assertThat(bytes.minus(other).pairs()).containsExactly(-20, -5, -10, 1, 30, 2, 40, -7);
+        assertThat(bytes.minus(other).positive().pairs()).containsExactly(-10, 1, 30, 2);
+        assertThat(bytes.with(SegmentBytes.copyOf(Map.of(20L, 0L, 30L, 9L, 40L, 7L)))
+                        .pairs())
+                .containsExactly(-10, 1, 30, 9, 40, 7);
+        assertThat(bytes.total()).isEqualTo(6);
+        assertThat(bytes.parts(2)).extracting(SegmentBytes::total).containsExactly(3L, 3L);
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.varve.storage.index;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
@@ -41,7 +42,7 @@ class TableRangeTombstonesTest {
     private TableInfo write(RangeTombstones ranges, int... keys) throws IOException {
         try (StoreFile file =
                 DiskFileSystem.instance().create(directory.resolve(new FileName(FileKind.TABLE, 7).toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, 7, new SegmentSet(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, 7, new SegmentSet(), Codec.LZ4, ClusterLevel.HIGHEST);
             for (int key : keys) {
                 writer.add(key(key), 2, new IndexEntry(EntryKind.TOMBSTONE, 5, 0, 0, 0, null));
             }
@@ -116,8 +117,8 @@ class TableRangeTombstonesTest {
     @Test
     void aTableThatHasLostItsRangeTombstonesIsDamaged() throws IOException {
         TableInfo info = write(RangeTombstones.NONE, 3);
-        TableInfo promised = new TableInfo(
-                info.id(), info.sizeBytes(), 1, 1, 2, key(1), key(9), 3, 9, SegmentBytes.NONE, 0, 0, DeadlineSpan.NONE);
+        TableInfo promised =
+                new TableInfo(info.id(), info.sizeBytes(), 1, 1, 2, key(1), key(9), 3, 9, 0, 0, 0, DeadlineSpan.NONE);
         try (TableReader table = reader(promised)) {
             assertThatThrownBy(() -> all(table))
                     .isInstanceOf(CorruptionException.class)

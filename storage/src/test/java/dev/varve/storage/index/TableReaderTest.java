@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
@@ -66,7 +67,7 @@ class TableReaderTest {
 
     private TableInfo write(SegmentSet segments, List<Row> rows) throws IOException {
         try (StoreFile file = DiskFileSystem.instance().create(directory.resolve(NAME.toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, NAME.id(), segments, Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, NAME.id(), segments, Codec.LZ4, ClusterLevel.HIGHEST);
             for (Row row : rows) {
                 writer.add(row.key, row.key.length, row.entry);
             }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.io.DiskFileSystem;
@@ -32,7 +33,8 @@ class TableWriterTest {
     @BeforeEach
     void create() throws IOException {
         file = DiskFileSystem.instance().create(directory.resolve("table"));
-        writer = new TableWriter(file, new StoreId(1, 2), 7, TestSegments.missing(100, 200, 300), Codec.LZ4);
+        writer = new TableWriter(
+                file, new StoreId(1, 2), 7, TestSegments.missing(100, 200, 300), Codec.LZ4, ClusterLevel.HIGHEST);
     }
 
     @AfterEach
@@ -72,13 +74,14 @@ class TableWriterTest {
         assertThat(info.minRevision()).isEqualTo(3);
         assertThat(info.maxRevision()).isEqualTo(9);
         // Frames of 14 bytes, the key and the value; an inline value does not count.
-        assertThat(info.segmentBytes()).isEqualTo(Map.of(100L, 26L, 300L, 1532L));
+        assertThat(writer.segmentBytes()).isEqualTo(Map.of(100L, 26L, 300L, 1532L));
+        assertThat(info.pointedBytes()).isEqualTo(1558);
     }
 
     @Test
     void aCompressedValueCountsAsLongAsItStands() throws IOException {
         add("a", pointer(4, 1, 1000).movedTo(LogPosition.of(1, 64), Codec.LZ4.flags(), 400));
-        assertThat(writer.finish().segmentBytes()).isEqualTo(Map.of(200L, 419L));
+        assertThat(writer.finish().pointedBytes()).isEqualTo(419);
     }
 
     @Test

@@ -271,20 +271,6 @@ class LinuxFileTest {
     }
 
     @Test
-    void whatIsReadOnceInPiecesComesWithWhatStandsAroundItWhereThereIsRoomForIt() throws Exception {
-        AtomicLong fitting = new AtomicLong(contents.length);
-        try (LinuxFile file = open(0, fitting)) {
-            file.expectPiecewiseReads();
-            readAndAwaitSurroundings(file);
-            assertThat(fitting).hasValue(0);
-            try (LinuxFile second = open(0, fitting)) {
-                second.expectPiecewiseReads();
-                assertThat(fitting).as("taken from nobody").hasValue(0);
-            }
-        }
-    }
-
-    @Test
     void whatIsMappedComesWithWhatStandsAroundIt() throws Exception {
         try (LinuxFile file = open(contents.length)) {
             assertThat(file.readMapped(target.array(), 0, 10, 31 * PAGE)).isTrue();

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.varve.storage.compaction.Compaction;
 import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.compaction.MergeRequest;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
@@ -56,7 +57,7 @@ class MergeBuilderTest {
         SegmentSet segments = new SegmentSet();
         FileName name = new FileName(FileKind.TABLE, id);
         try (StoreFile file = DiskFileSystem.instance().create(directory.resolve(name.toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, name.id(), segments, Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, name.id(), segments, Codec.LZ4, ClusterLevel.HIGHEST);
             writer.add(KEY, KEY.length, new IndexEntry(EntryKind.INLINE, 3, 0, 1, 0, new byte[1]));
             return new TableReader(
                     DiskFileSystem.instance(),

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.storage.compaction.Compaction;
 import dev.varve.storage.compaction.MergeResult;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -29,7 +30,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -61,7 +61,7 @@ class OverwritingTest {
     private TableReader table(long id, int from, int to, BlockCache cache) throws IOException {
         try (StoreFile file =
                 DiskFileSystem.instance().create(directory.resolve(new FileName(FileKind.TABLE, id).toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, id, new SegmentSet(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, id, new SegmentSet(), Codec.LZ4, ClusterLevel.HIGHEST);
             for (int i = from; i < to; i++) {
                 writer.add(key(i), 5, new IndexEntry(EntryKind.TOMBSTONE, i, 0, 0, 0, null));
             }
@@ -98,7 +98,7 @@ class OverwritingTest {
     private TableReader values(long id, int from, int to) throws IOException {
         try (StoreFile file =
                 DiskFileSystem.instance().create(directory.resolve(new FileName(FileKind.TABLE, id).toString()))) {
-            TableWriter writer = new TableWriter(file, STORE, id, new SegmentSet(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, id, new SegmentSet(), Codec.LZ4, ClusterLevel.HIGHEST);
             for (int i = from; i < to; i++) {
                 writer.add(key(i), 5, new IndexEntry(EntryKind.INLINE, i, 0, 1_000, 0, new byte[1_000]));
             }
@@ -150,11 +150,11 @@ class OverwritingTest {
     }
 
     private static TableInfo info(long id, long entries) {
-        return new TableInfo(id, entries, entries, 0, key(0), key(1), 1, 2, new TreeMap<>());
+        return new TableInfo(id, entries, entries, 0, key(0), key(1), 1, 2, 0);
     }
 
     private static MergeResult merged(TableInfo... tables) {
-        return new MergeResult(List.of(tables), List.of(), 0, Map.of());
+        return new MergeResult(List.of(tables), Map.of(), List.of(), 0, Map.of());
     }
 
     @Test

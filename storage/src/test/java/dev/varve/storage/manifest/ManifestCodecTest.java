@@ -12,7 +12,6 @@ import dev.varve.storage.index.TableInfo;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -94,8 +93,7 @@ class ManifestCodecTest {
 
     @Test
     void keysAndConfigurationsMayBeEmptyOrLong() throws Exception {
-        TableInfo table =
-                new TableInfo(-1, Long.MAX_VALUE, 0, 0, new byte[0], new byte[200], 0, 0, Collections.emptySortedMap());
+        TableInfo table = new TableInfo(-1, Long.MAX_VALUE, 0, 0, new byte[0], new byte[200], 0, 0, 0);
         List<ManifestEdit> edits = List.of(
                 new ManifestEdit.TableAdded(table),
                 new ManifestEdit.Checkpointed(new ReplayStart(0, 0, 0, 0, 0, 0, new byte[0], 0)),
@@ -137,7 +135,7 @@ class ManifestCodecTest {
 
     @Test
     void segmentsThatAreNotInTheirOrderAreRefused() {
-        ByteBuffer bytes = ManifestCodec.encode(List.of(new ManifestEdit.TableAdded(Edits.table(1))));
+        ByteBuffer bytes = ManifestCodec.encode(List.of(new ManifestEdit.TableAdded(Edits.table(1), Edits.SEGMENTS)));
         ByteBuffer swapped = bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         int pairs = swapped.limit() - 4 * Long.BYTES - Short.BYTES;
         long first = swapped.getLong(pairs);

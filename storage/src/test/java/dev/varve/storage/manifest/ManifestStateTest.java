@@ -2,6 +2,7 @@ package dev.varve.storage.manifest;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.index.TableInfo;
@@ -120,12 +121,13 @@ class ManifestStateTest {
                 new ManifestEdit.FileCount(40),
                 new ManifestEdit.SegmentCreated(id(3)),
                 new ManifestEdit.SegmentCreated(id(2)),
-                new ManifestEdit.TableAdded(Edits.table(id(5))),
-                new ManifestEdit.TableAdded(Edits.table(id(4))),
+                new ManifestEdit.TableAdded(Edits.table(id(5)), Edits.SEGMENTS),
+                new ManifestEdit.TableAdded(Edits.table(id(4)), Edits.SEGMENTS),
                 new ManifestEdit.Checkpointed(Edits.checkpoint(1)),
                 new ManifestEdit.LogBegins(1, 2, 3, 4),
                 new ManifestEdit.Closed(1, 2));
-        for (ManifestState some : List.of(FOUNDED, after(state, new ManifestEdit.FileCount(41)), state)) {
+        for (ManifestState some :
+                List.of(FOUNDED, after(state, new ManifestEdit.LevelRaised(ClusterLevel.HIGHEST)), state)) {
             ManifestState sum = FOUNDED;
             for (ManifestEdit edit : some.edits()) {
                 sum = sum.after(List.of(edit));

@@ -3,11 +3,13 @@ package dev.varve.storage.manifest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
+import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.FileSystem;
@@ -17,8 +19,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -221,8 +223,7 @@ class ManifestTest {
     @Test
     void aFlippedBitOfALongRecordIsDamage() throws IOException {
         threeRecords();
-        TableInfo large =
-                new TableInfo(77, 0, 0, 0, new byte[40_000], new byte[40_000], 0, 0, Collections.emptySortedMap());
+        TableInfo large = new TableInfo(77, 0, 0, 0, new byte[40_000], new byte[40_000], 0, 0, 0);
         int at = (int) Files.size(path(FIRST)) + 100;
         try (Manifest manifest = open()) {
             manifest.append(List.of(new ManifestEdit.TableAdded(large)));
@@ -356,7 +357,7 @@ class ManifestTest {
     }
 
     private static TableInfo large(long id) {
-        return new TableInfo(id, 0, 0, 0, new byte[500_000], new byte[500_000], 0, 0, Collections.emptySortedMap());
+        return new TableInfo(id, 0, 0, 0, new byte[500_000], new byte[500_000], 0, 0, 0);
     }
 
     @Test
@@ -386,5 +387,74 @@ class ManifestTest {
         manifest.close();
         assertThatThrownBy(() -> manifest.append(List.of(created(10)))).hasMessage("the manifest is closed");
         assertThat(manifest.failure()).isNull();
+    }
+
+    /** Creates a manifest whose state has 5,000 segments and 1,000 tables, and returns that state. */
+    private ManifestState createLarge(int level) throws IOException {
+        List<ManifestEdit> edits = new ArrayList<>(List.of(new ManifestEdit.LevelRaised(level)));
+        for (long id = 10; id < 5_010; id++) {
+            edits.add(created(id));
+        }
+        for (long id = 0; id < 1_000; id++) {
+            edits.add(new ManifestEdit.TableAdded(Edits.table(id), Edits.SEGMENTS));
+        }
+        ManifestState state = ManifestState.founded(STORE, Edits.IDENTITY).after(edits);
+        Manifest.create(files, directory, state).close();
+        return state;
+    }
+
+    private Manifest.Scan scan() throws IOException {
+        try (StoreFile file = files.openForRead(path(FIRST))) {
+            return Manifest.scan(file, FIRST);
+        }
+    }
+
+    @Test
+    void aLargeStateIsOneRecordForOlderVersions() throws IOException {
+        ManifestState state = createLarge(ClusterLevel.BASE);
+        assertThat(scan().number()).isEqualTo(1);
+        assertThat(scan().state().liveBytes()).isEqualTo(state.liveBytes());
+    }
+
+    @Test
+    void aLargeStateIsCutIntoRecordsInWhichAFlippedBitIsCorrected() throws IOException {
+        ManifestState state = createLarge(ClusterLevel.VERSION_0_7);
+        byte[] bytes = Files.readAllBytes(path(FIRST));
+        bytes[70_000] ^= 4;
+        Files.write(path(FIRST), bytes);
+
+        Manifest.Scan scan = scan();
+
+        assertThat(scan.number()).isEqualTo(2);
+        assertThat(scan.begun()).isEqualTo(bytes.length);
+        assertThat(scan.flipped()).isPositive();
+        assertThat(scan.state().segments()).isEqualTo(state.segments());
+        assertThat(scan.state().liveBytes().bySegment()).isEqualTo(Map.of(10L, 100_000L, 11L, 110_000L));
+    }
+
+    /** Otherwise the store would open without some of its files, and delete them. */
+    @Test
+    void aStateThatLacksItsLastRecordIsDamageAndNoTornTail() throws IOException {
+        createLarge(ClusterLevel.VERSION_0_7);
+        byte[] bytes = Files.readAllBytes(path(FIRST));
+        for (long end : List.of(bytes.length - 1L, scan().last())) {
+            Files.write(path(FIRST), Arrays.copyOf(bytes, (int) end));
+            assertThatThrownBy(this::scan)
+                    .isInstanceOf(CorruptionException.class)
+                    .hasMessageContaining("is missing");
+        }
+    }
+
+    @Test
+    void noCounterFallsBelowZero() throws IOException {
+        try (Manifest manifest = create()) {
+            manifest.raiseLevel(ClusterLevel.VERSION_0_7);
+            for (long difference : new long[] {5, -9, 2}) {
+                manifest.append(
+                        List.of(new ManifestEdit.LiveBytesChanged(SegmentBytes.of(new long[] {10, difference}))));
+            }
+            assertThat(manifest.state().liveBytes().bySegment()).isEqualTo(Map.of(10L, 2L));
+            assertThat(scan().state().liveBytes()).isEqualTo(manifest.state().liveBytes());
+        }
     }
 }

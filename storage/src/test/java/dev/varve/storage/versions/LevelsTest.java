@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.compaction.Compaction;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
@@ -34,7 +35,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -70,7 +70,7 @@ class LevelsTest {
         long id = tables.size() + 1L;
         Path path = directory.resolve(new FileName(FileKind.TABLE, id).toString());
         try (StoreFile file = DiskFileSystem.instance().create(path)) {
-            TableWriter writer = new TableWriter(file, STORE, id, new SegmentSet(), Codec.LZ4);
+            TableWriter writer = new TableWriter(file, STORE, id, new SegmentSet(), Codec.LZ4, ClusterLevel.HIGHEST);
             for (String entry : entries) {
                 byte[] key = key(entry.substring(0, 1));
                 long revision = Long.parseLong(entry.substring(1));
@@ -310,7 +310,7 @@ class LevelsTest {
                 DiskFileSystem.instance(),
                 directory,
                 STORE,
-                new TableInfo(99, 500, 3, 3, key("b"), key("h"), 1, 7, new TreeMap<>()),
+                new TableInfo(99, 500, 3, 3, key("b"), key("h"), 1, 7, 0),
                 new SegmentSet(),
                 new BlockCache(1 << 20, 1 << 20));
         assertThat(walk(new UncoveredCursor(missing, ranges.walk(9)))).isEqualTo("| ");

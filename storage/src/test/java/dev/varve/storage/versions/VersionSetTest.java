@@ -16,7 +16,6 @@ import dev.varve.storage.io.NeedsLinuxCalls;
 import dev.varve.storage.log.SegmentSet;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -35,8 +34,7 @@ class VersionSetTest {
     }
 
     private static TableReader table(long id, String smallest, String largest) {
-        TableInfo info = new TableInfo(
-                id, 0, 0, 0, smallest.getBytes(UTF_8), largest.getBytes(UTF_8), 0, 0, Collections.emptySortedMap());
+        TableInfo info = new TableInfo(id, 0, 0, 0, smallest.getBytes(UTF_8), largest.getBytes(UTF_8), 0, 0, 0);
         return new TableReader(
                 DiskFileSystem.instance(),
                 Path.of("none"),
