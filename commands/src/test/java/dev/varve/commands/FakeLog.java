@@ -311,7 +311,7 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
         List<Map.Entry<byte[], Stored>> entries = keys.map(
                         key -> Map.entry(key, Objects.requireNonNull(stored.apply(key))))
                 .toList();
-        return new ListCursor(order == Order.ASCENDING ? entries : entries.reversed(), this::read);
+        return new ListCursor(order == Order.ASCENDING ? entries : entries.reversed(), indexed::contains, this::read);
     }
 
     /** Whether clients hardly use the store. */

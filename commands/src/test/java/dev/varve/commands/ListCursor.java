@@ -1,22 +1,36 @@
 package dev.varve.commands;
 
+import static java.util.stream.Collectors.toCollection;
+
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** A cursor over a copy of some entries, which later writes do not change. */
 final class ListCursor implements StoredCursor {
 
     private final Iterator<Map.Entry<byte[], Stored>> entries;
+    private final Set<byte[]> indexed;
     private final Runnable whileReading;
     private Map.@Nullable Entry<byte[], Stored> current;
 
-    /** @param whileReading runs before each step */
-    ListCursor(List<Map.Entry<byte[], Stored>> entries, Runnable whileReading) {
+    /**
+     * @param isIndexed tells whether the deadline of a key is indexed
+     * @param whileReading runs before each step
+     */
+    ListCursor(List<Map.Entry<byte[], Stored>> entries, Predicate<byte[]> isIndexed, Runnable whileReading) {
+        this.indexed = entries.stream()
+                .map(Map.Entry::getKey)
+                .filter(isIndexed)
+                .collect(toCollection(() -> new TreeSet<>(Arrays::compareUnsigned)));
         this.entries = entries.iterator();
         this.whileReading = whileReading;
     }
@@ -29,6 +43,11 @@ final class ListCursor implements StoredCursor {
     @Override
     public boolean isPause() {
         return false;
+    }
+
+    @Override
+    public boolean isSureToExpire() {
+        return deadlineMicros() != 0 && (isHead() || indexed.contains(key()));
     }
 
     @Override

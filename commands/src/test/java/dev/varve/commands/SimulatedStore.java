@@ -229,12 +229,12 @@ final class SimulatedStore implements StateReader, StoredKeys {
         return cursor(rows.subMap(from, to), KeyRange.all(), order);
     }
 
-    private static StoredCursor cursor(Map<byte[], Stored> map, KeyRange range, Order order) {
+    private StoredCursor cursor(Map<byte[], Stored> map, KeyRange range, Order order) {
         List<Map.Entry<byte[], Stored>> entries = map.entrySet().stream()
                 .filter(entry -> range.contains(entry.getKey()))
                 .map(entry -> Map.entry(entry.getKey(), entry.getValue()))
                 .toList();
-        return new ListCursor(order == Order.ASCENDING ? entries : entries.reversed(), () -> {});
+        return new ListCursor(order == Order.ASCENDING ? entries : entries.reversed(), indexed::contains, () -> {});
     }
 
     // ---- Rows of the system ----
