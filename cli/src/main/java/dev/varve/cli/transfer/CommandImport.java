@@ -59,8 +59,8 @@ final class CommandImport {
                             + " the Redis port of Varve. " + e.getMessage(),
                     e);
         }
-        try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(options.patience()))) {
-            Move move = new Move(client, port, scope, options, console.ticker(), display);
+        try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(options.patience()));
+                Move move = new Move(client, port, scope, options, console.ticker(), display)) {
             if (follow.finishes()) {
                 return finish(move);
             }

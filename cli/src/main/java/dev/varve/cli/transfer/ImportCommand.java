@@ -26,6 +26,7 @@ import dev.varve.transfer.importer.Evictions;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.importer.Signer;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.OwnStore;
 import dev.varve.transfer.redis.RedisScope;
@@ -225,7 +226,7 @@ public final class ImportCommand implements Callable<Integer> {
             Outage outage = new Outage(wait, console.ticker(), progress::say);
             Evictions evictions = new Evictions(client, outage);
             // The server may have no such port, so nothing waits for it.
-            Deadlines deadlines = new ExactDeadlines(move.resp().finder(connection)::connect, outage);
+            Deadlines deadlines = new ExactDeadlines(move.resp().finder(connection)::connect, outage, Signer.NONE);
             result = new Importer(
                             client,
                             deadlines,

@@ -84,7 +84,7 @@ class FollowAdviceTest extends AdviceFixture {
         shell.environment.put("VARVE_SECRET", admin);
         works(grant);
         shell.environment.put("VARVE_SECRET", app);
-        new Import(source, "--prefix", "unused:").following().finish();
+        new Import(source, "--prefix", "unused:", "--overwrite").following().finish();
         works("get unused:a");
     }
 

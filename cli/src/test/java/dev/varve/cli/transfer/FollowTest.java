@@ -170,14 +170,14 @@ class FollowTest extends FollowFixture {
     @Test
     void aCommandThatFailsStopsTheImportBeforeItself() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
-        Import first = new Import(as("", redis)).following();
+        Import first = new Import(as("", redis), "--overwrite").following();
         send(varve(), "SET list in-the-way");
         send(redis, "MULTI", "INCR n", "SET lease 1 EX 9000", "RPUSH list a", "INCR n", "EXEC");
         assertThat(first.ends(ExitCode.FAILED)).contains("cannot apply RPUSH of 'list': WRONGTYPE", "is not finished");
         assertThat(call(varve(), "GET n")).isEqualTo("1");
 
         send(varve(), "DEL list");
-        Import second = new Import(as("", redis)).following();
+        Import second = new Import(as("", redis), "--overwrite").following();
         send(redis, "INCR n", "SWAPDB 0 1");
         assertThat(second.ends(ExitCode.FAILED)).contains("SWAPDB").doesNotContain("Copied");
         assertThat(call(varve(), "GET n")).isEqualTo("3");
@@ -234,7 +234,7 @@ class FollowTest extends FollowFixture {
         assertThat(new Import(source, "--all-databases").ends(ExitCode.FAILED))
                 .contains("The quota of '@redis-db/1/' evicts", "repeat the import, and");
 
-        Import moving = new Import(source).following();
+        Import moving = new Import(source, "--overwrite").following();
         succeed("quota set cache: --max 1MiB --when-full evict");
         eval(redis, "for i = 1, 14 do redis.call('SET', 'cache:' .. i, string.rep('x', 100000)) end");
         catchUp(redis, "");
@@ -243,6 +243,11 @@ class FollowTest extends FollowFixture {
         } while (QuotaList.parse(shell.out()).quotas().getLast().evictedKeys() == 0);
         moving.stop();
         assertThat(moving.ends(ExitCode.FAILED)).contains("The quota of 'cache:' evicts", "with --restart");
+
+        succeed("quota remove cache:");
+        moving = new Import(source, "--restart").following();
+        succeed("quota set cache: --max 1MiB --when-full evict");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("A quota that evicts, or another program, has changed");
 
         succeed("quota remove cache:");
         new Import(source, "--restart").following().finish();

@@ -76,14 +76,15 @@ class MoveEndTest extends FollowFixture {
                 List.of("SELECT 3", "MOVE h 4"), "2 keys in database 3, and its copy in Varve has 1 key",
                 List.of("SELECT 5", "SET early 1"), "0 keys in database 5, and its copy in Varve has 1 key");
         for (List<String> commands : changes.keySet()) {
-            Import moving = new Import(source, "--all-databases", "--restart", "--leave-out", "writes").following();
+            Import moving = new Import(source, "--all-databases", "--restart", "--overwrite", "--leave-out", "writes")
+                    .following();
             send(varve(), commands.toArray(String[]::new));
             moving.stop();
             assertThat(moving.ends(ExitCode.FAILED))
                     .contains(changes.get(commands), "is not finished")
                     .doesNotContain("The move is finished");
         }
-        Import repeated = new Import(source, "--all-databases").following();
+        Import repeated = new Import(source, "--all-databases", "--overwrite").following();
         repeated.stop();
         assertThat(repeated.ends(ExitCode.FAILED)).contains("Another program has changed Varve");
 
@@ -96,14 +97,14 @@ class MoveEndTest extends FollowFixture {
         RedisAddress redis = startRedis(NO_DELAY);
         send(redis, "MSET a 1 b 2 c 3 same 4", "SET lease 3 EX 9000", "SELECT 3", "HSET h f 1", "RPUSH l x y");
         String source = as("", redis);
-        Import moving = new Import(source, "--all-databases").following();
+        Import moving = new Import(source, "--all-databases", "--overwrite").following();
         send(varve(), "SET a 9", "RENAME b z", "EXPIRE c 9000", "PERSIST lease", "SET same 4");
         send(varve(), "SELECT 3", "HSET h f 2", "LSET l 0 y");
         moving.stop();
         assertThat(moving.ends(ExitCode.FAILED))
                 .contains("6 keys differ", "Another program has changed Varve", "is not finished");
 
-        Import repeated = new Import(source, "--all-databases").following();
+        Import repeated = new Import(source, "--all-databases", "--overwrite").following();
         repeated.stop();
         assertThat(repeated.ends(ExitCode.FAILED)).contains("6 keys differ");
 

@@ -235,6 +235,21 @@ class MoveOnShardsTest extends FollowFixture {
     }
 
     @Test
+    void aMoveKeepsTheWritesOfProgramsInEachShard() throws Exception {
+        enableShards();
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "MSET b 1 x 1", "HSET y f 1");
+        Import moving = new Import(as("", redis)).following();
+        catchUp(redis, "");
+        send(varve(), "MULTI", "SET b mine", "HSET y f mine", "EXEC");
+        send(redis, "SET b theirs", "DEL y");
+        moving.stop();
+        assertThat(moving.ends(ExitCode.FAILED)).contains("such as 'b', 'y'.");
+        assertThat(new Import(as("", redis)).ends(ExitCode.FAILED)).contains("such as 'b', 'y'.");
+        assertThat(call(varve(), "GET b") + call(varve(), "HGET y f")).isEqualTo("minemine");
+    }
+
+    @Test
     void largeCollectionsCrossShards() throws Exception {
         enableShards();
         RedisAddress redis = startRedis(NO_DELAY);

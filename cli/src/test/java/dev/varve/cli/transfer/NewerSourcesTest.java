@@ -95,7 +95,7 @@ class NewerSourcesTest extends FollowFixture {
             eval(third, "for i = 1, 12 do redis.call('XADD', '" + key + "', '1-' .. i, 'f', i) end");
             send(third, "XGROUP CREATE " + key + " g 0", "XREADGROUP GROUP g c STREAMS " + key + " >");
         }
-        Import moving = new Import(as("", redis), "--all-databases").following();
+        Import moving = new Import(as("", redis), "--all-databases", "--overwrite").following();
         send(third, "XDEL references 1-1", "XDELEX references DELREF IDS 1 1-1");
         send(third, "XACK surplus g 1-1 1-3 1-4", "XTRIM surplus MINID ~ 1-9 ACKED");
         // Whether Redis ends such a trim early depends on its blocks, so the test makes the difference itself.

@@ -150,7 +150,7 @@ class RedisFilesTest extends RedisFixture {
         run(ExitCode.FAILED, "import", file.toString());
         assertThat(shell.err()).contains("cannot apply INCR of 'text'", "The same command continues there");
         send(varve(), "SET text 7");
-        run(ExitCode.OK, "import", file.toString());
+        run(ExitCode.OK, "import", file.toString(), "--overwrite");
         assertThat(call(varve(), "GET n")).isEqualTo("2");
         assertThat(call(varve(), "GET text")).isEqualTo("8");
     }

@@ -60,7 +60,7 @@ class SourceFailoverTest extends FollowFixture {
         assertThatThrownBy(() -> call(redis, "SHUTDOWN NOSAVE NOW")).isInstanceOf(IOException.class);
     }
 
-    /** Leaves a move unfinished, at a command that it can apply later. */
+    /** Leaves a move unfinished, at a command that it can apply later. The runs must overwrite these writes. */
     private void stopAtNextPush(Import moving, RedisAddress master) throws Exception {
         send(varve(), "SET {n}list in-the-way");
         send(master, "MULTI", "INCR n", "RPUSH {n}list a", "INCR n", "EXEC");
@@ -73,7 +73,7 @@ class SourceFailoverTest extends FollowFixture {
         RedisAddress master = startRedis(NO_DELAY, NO_PINGS);
         RedisAddress replica = startReplica(master);
         send(master, "INCR n");
-        Import moving = new Import(as("", master)).following();
+        Import moving = new Import(as("", master), "--overwrite").following();
         catchUp(master, "");
         stopAtNextPush(moving, master);
         await(replica, "GET n", "3");
@@ -82,7 +82,8 @@ class SourceFailoverTest extends FollowFixture {
 
         assertThat(new Import(as("", startRedis(NO_DELAY))).ends(ExitCode.FAILED))
                 .contains("where this import writes");
-        assertThat(new Import(as("", replica)).following().finish()).doesNotContain("Copied");
+        assertThat(new Import(as("", replica), "--overwrite").following().finish())
+                .doesNotContain("Copied");
         assertThat(call(varve(), "GET n")).isEqualTo("4");
     }
 
@@ -91,7 +92,7 @@ class SourceFailoverTest extends FollowFixture {
     void doesNotContinueWithAnotherDatabaseOfTheSameServer() throws Exception {
         RedisAddress master = startRedis(NO_DELAY, NO_PINGS);
         send(master, "SELECT 3", "SET three 3");
-        Import moving = new Import(as("", master) + "/0").following();
+        Import moving = new Import(as("", master) + "/0", "--overwrite").following();
         stopAtNextPush(moving, master);
         String other = as("", master) + "/3";
 
@@ -104,12 +105,13 @@ class SourceFailoverTest extends FollowFixture {
     void copiesAgainIfThePromotedReplicaLacksAnAppliedCommand() throws Exception {
         RedisAddress master = startRedis(NO_DELAY, NO_PINGS);
         RedisAddress replica = startReplica(master);
-        Import moving = new Import(as("", master)).following();
+        Import moving = new Import(as("", master), "--overwrite").following();
         send(master, "SET kept 1", "WAIT 2 0");
         send(replica, "REPLICAOF NO ONE", "INCR other");
         stopAtNextPush(moving, master);
 
-        assertThat(new Import(as("", replica)).following().finish()).contains("lacks the last commands", "Copied");
+        assertThat(new Import(as("", replica), "--overwrite").following().finish())
+                .contains("lacks the last commands", "Copied");
         assertThat(stored()).containsOnlyKeys("kept", "other");
     }
 
@@ -125,7 +127,7 @@ class SourceFailoverTest extends FollowFixture {
         call(replica, "CLUSTER REPLICATE " + id);
         await(replica, "INFO replication", "master_link_status:up");
         await(master, "CLUSTER INFO", "cluster_state:ok");
-        Import moving = new Import(as("", master)).following();
+        Import moving = new Import(as("", master), "--overwrite").following();
         catchUp(master, "");
         stopAtNextPush(moving, master);
         send(master, "INCR n", "WAIT 1 0");
@@ -135,7 +137,8 @@ class SourceFailoverTest extends FollowFixture {
         await(replica, "INFO replication", "role:master");
         call(replica, "INCR n");
 
-        assertThat(new Import(as("", replica)).following().finish()).doesNotContain("Copied");
+        assertThat(new Import(as("", replica), "--overwrite").following().finish())
+                .doesNotContain("Copied");
         assertThat(call(varve(), "GET n")).isEqualTo("4");
         assertThat(call(varve(), "LLEN {n}list")).isEqualTo("1");
     }

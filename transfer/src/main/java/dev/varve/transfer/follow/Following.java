@@ -72,6 +72,7 @@ public final class Following {
             requireRest(watch);
             watch.requireNoPromotion();
             move.requireNoEviction();
+            move.requireNoOtherWriter();
             requireUnchangedTarget(watch, false);
             if (!move.leavesOut(Loss.Kind.WRITES) || watch.writes() == null) {
                 watch.requireEqualStreams();
@@ -173,6 +174,9 @@ public final class Following {
                 if (isOrderedToStop && !isStopping) {
                     watch.begin();
                     isStopping = true;
+                }
+                if (move.hasOtherWriter()) {
+                    move.requireNoOtherWriter();
                 }
                 showLag(followers);
                 move.onState(replicas::save); // The samples of the lag also show new replicas.

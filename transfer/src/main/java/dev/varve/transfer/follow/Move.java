@@ -16,6 +16,8 @@ import dev.varve.transfer.importer.Deadlines;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.importer.Marker;
+import dev.varve.transfer.importer.Signer;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.RedisInfo;
@@ -36,10 +38,10 @@ import org.jspecify.annotations.Nullable;
  * A move as its target knows it. From the first copied key to the last step, the target has one key with a
  * {@link Position} for each master: {@code @redis-db/move/one/PREFIX/SLOTS}, or {@code all} in place of {@code one}
  * for all databases. The prefix is percent-encoded, and the slots are a digest. The last step replaces these keys
- * by one that has {@code finished} in place of the slots, and deletes the keys of the {@link StoredReplicas} and of the
- * {@link LibraryCopy}. Thread-safe.
+ * by one that has {@code finished} in place of the slots, and deletes the keys of the {@link StoredReplicas}, the
+ * {@link LibraryCopy}, the {@link Signatures} and {@link OtherWriters}. Thread-safe.
  */
-public final class Move {
+public final class Move implements AutoCloseable {
 
     /** No database of Redis clients lists these keys. */
     public static final String STATE_PREFIX = RedisKey.STATE;
@@ -48,6 +50,12 @@ public final class Move {
     static final String FINISHED = "finished";
 
     static final int FORBIDDEN = 403;
+
+    /** A copy lets {@link OtherWriters} catch up after this much of the log, which the target must keep until then. */
+    private static final long CHECKED_BYTES = 8 << 20;
+
+    /** About what a key takes in the log, besides its name and its value. */
+    private static final int ENTRY_BYTES = 32;
 
     // In the last step, the offset of a position is one of these, or the fingerprint of the source.
     static final long NO_FINGERPRINT = 0;
@@ -83,6 +91,10 @@ public final class Move {
     private final Ticker ticker;
     private final Display display;
     private final String statePrefix;
+    private final Signatures signatures;
+
+    /** Null if the move overwrites, or only takes its last step. */
+    private volatile @Nullable OtherWriters otherWriters;
 
     // Guarded by this.
     private String origin = "";
@@ -115,6 +127,7 @@ public final class Move {
         this.ticker = ticker;
         this.display = display;
         this.statePrefix = STATE_PREFIX + scope.identity();
+        this.signatures = new Signatures(statePrefix, target::write);
     }
 
     Scope scope() {
@@ -123,6 +136,10 @@ public final class Move {
 
     Target target() {
         return target;
+    }
+
+    Signatures signatures() {
+        return signatures;
     }
 
     Ticker ticker() {
@@ -204,6 +221,7 @@ public final class Move {
         if (!caches.isComplete()) {
             display.say("This user cannot see all quotas. Make sure that none evicts keys of this import.");
         }
+        watchOtherWriters(isUnfinished && !options.restarts ? stored : Map.of());
         List<String> keys = masters.stream().map(this::stateKey).toList();
         if (!isOwn || isFinishing) { // Programs may use these keys.
             requireReplaceable(isFinishing || others.hasFinishedIn(scope.ranges()));
@@ -222,6 +240,35 @@ public final class Move {
             obsolete.removeAll(uncopied);
         }
         return true;
+    }
+
+    /** @param kept the positions of an earlier run, if the writes of programs since then must stay */
+    private void watchOtherWriters(Map<String, Position> kept) {
+        if (!options.overwrites) {
+            otherWriters = kept.isEmpty() ? OtherWriters.fromNow(this) : OtherWriters.resuming(this, kept);
+            requireNoOtherWriter();
+        } else if (!kept.isEmpty()) {
+            onState(() -> target.write(new WriteBatch().delete(OtherWriters.probe(scope))));
+        }
+    }
+
+    /** Throws a {@link TransferException} if a program has changed a key of the move, unless the move overwrites. */
+    void requireNoOtherWriter() {
+        requireNoOtherWriter(null);
+    }
+
+    /** @param position see {@link OtherWriters#requireNone} */
+    void requireNoOtherWriter(byte @Nullable [] position) {
+        OtherWriters writers = otherWriters;
+        if (writers != null) {
+            writers.requireNone(position);
+        }
+    }
+
+    /** Returns whether {@link #requireNoOtherWriter} is known to fail. It sends no request. */
+    boolean hasOtherWriter() {
+        OtherWriters writers = otherWriters;
+        return writers != null && writers.hasFinding();
     }
 
     /** All databases of a server have one replication id, and the address of the server ends with the database. */
@@ -280,6 +327,7 @@ public final class Move {
                 && (isFinishedMark(key)
                         || StoredReplicas.isKey(key)
                         || LibraryCopy.isKey(key)
+                        || Signatures.isKey(key)
                         || OtherWriters.isKey(key));
     }
 
@@ -417,7 +465,9 @@ public final class Move {
                 deleteTicket(at, batch);
             }
         });
-        onState(() -> target.write(batch));
+        OtherWriters writers = otherWriters;
+        onState(() ->
+                target.write(writers == null ? batch.delete(OtherWriters.probe(scope)) : writers.addProbe(batch)));
         foreign.remove(stateKey(slots));
         uncopied.clear();
         obsolete.clear();
@@ -446,14 +496,24 @@ public final class Move {
                     ranges.deleteRange(range.start(), range.end());
                     continue;
                 }
-                target.select(range, key -> names.test(scope.name(database, key)) && !Ticket.isKey(key), keys -> {
-                    WriteBatch batch = requiring(required);
-                    keys.forEach(batch::delete);
-                    require(target.writeIf(batch));
-                });
+                target.select(
+                        range,
+                        key -> names.test(scope.name(database, Marker.owner(key))) && !Ticket.isKey(key),
+                        keys -> {
+                            WriteBatch batch = requiring(required);
+                            keys.forEach(batch::delete);
+                            writeDeletes(batch, keys);
+                        });
             }
         }
-        require(!slots.equals(Slots.ALL) || target.writeIf(ranges));
+        if (slots.equals(Slots.ALL)) {
+            writeDeletes(ranges, List.of());
+        }
+    }
+
+    private void writeDeletes(WriteBatch batch, List<byte[]> keys) {
+        requireNoOtherWriter();
+        require(target.writeIf(signatures.sign(batch, keys)));
     }
 
     private static WriteBatch requiring(Map<String, Position> positions) {
@@ -472,20 +532,32 @@ public final class Move {
     long copy(Source snapshot) throws IOException {
         Importer.Result result;
         try (Display.Task task = display.begin("copy", snapshot.steps(), snapshot.countsKeys())) {
-            Deadlines deadlines = new ExactDeadlines(target.opener(), target.outage());
+            // In a batch without a condition, a signature would decide the home shard, and so the revision of a part.
+            Signer signer = options.overwrites ? Signer.NONE : signatures;
+            Deadlines deadlines = new ExactDeadlines(target.opener(), target.outage(), signer);
+            long[] uncheckedBytes = {0};
             result = new Importer(
                             target.client(),
                             deadlines,
                             Journal.none(ticker),
                             target.outage(),
                             task,
-                            new Importer.Options(options.parallel, false, true))
-                    .run(snapshot);
+                            new Importer.Options(options.parallel, false, options.overwrites, signer))
+                    .run(snapshot, item -> {
+                        uncheckedBytes[0] += item.key().length + item.valueBytes() + ENTRY_BYTES;
+                        if (uncheckedBytes[0] >= CHECKED_BYTES) {
+                            uncheckedBytes[0] = 0;
+                            requireNoOtherWriter();
+                        }
+                    });
         } catch (TransferException e) {
             // Commands would miss a skipped key, so that option is not there.
             throw new TransferException(String.valueOf(e.getMessage()).replace(Importer.KEEP_GOING, ""), e.getCause());
         }
-        if (!snapshot.isWhole() || result.refused() > 0) {
+        requireNoOtherWriter();
+        if (result.conflicts().count() > 0) {
+            throw new TransferException(result.conflicts().describe("Varve"));
+        } else if (!snapshot.isWhole() || result.refused() > 0) {
             throw new TransferException("The copy is incomplete. " + String.join(" ", snapshot.findings()));
         }
         result.losses().forEach(this::allow);
@@ -575,7 +647,9 @@ public final class Move {
     synchronized void finish(long fingerprint, Runnable lastCheck) {
         if (reached.values().stream().noneMatch(at -> at.history().equals(Position.FINISHING))) {
             requireNoEviction();
+            requireNoOtherWriter();
         }
+        close();
         finish(reached, fingerprint, lastCheck);
     }
 
@@ -610,8 +684,19 @@ public final class Move {
         marks.keySet().forEach(key -> ending.delete(bytes(key)));
         target.scan(StoredReplicas.range(scope.mapping()), replica -> ending.delete(replica.key()));
         target.scan(LibraryCopy.range(scope), library -> ending.delete(library.key()));
+        target.scan(signatures.range(), signature -> ending.delete(signature.key()));
+        ending.delete(OtherWriters.probe(scope));
         require(target.writeIf(ending) || positions().isEmpty());
         display.say("Set " + Wording.count(deadlines, "deadline") + ". The move is finished.");
+    }
+
+    /** Stops watching the target. */
+    @Override
+    public void close() {
+        OtherWriters writers = otherWriters;
+        if (writers != null) {
+            writers.close();
+        }
     }
 
     static byte[] bytes(String text) {

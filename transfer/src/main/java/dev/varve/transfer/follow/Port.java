@@ -6,6 +6,7 @@ import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
+import java.util.Collection;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,11 @@ public final class Port implements AutoCloseable {
         RedisConnection open() throws IOException;
     }
 
+    private interface Attempt {
+        @Nullable
+        Object run(RedisConnection redis) throws IOException;
+    }
+
     private final Opener opener;
     private final Outage outage;
     private @Nullable RedisConnection connection;
@@ -41,13 +47,61 @@ public final class Port implements AutoCloseable {
      */
     @Nullable
     Object ask(List<byte[]> command) {
+        return ask(redis -> reply(redis, command));
+    }
+
+    /** Like {@link #ask}, and runs an action before each attempt. */
+    @Nullable
+    Object askAfter(Runnable action, List<byte[]> command) {
+        return ask(redis -> {
+            action.run();
+            return reply(redis, command);
+        });
+    }
+
+    /**
+     * Like {@link #askAfter}, but the command takes effect only if none of the keys has changed since the check began.
+     * Otherwise the check runs again.
+     */
+    @Nullable
+    Object askIfUnchanged(Collection<byte[]> keys, Runnable check, List<byte[]> command) {
+        List<byte[]> watch = Rewriter.of("WATCH");
+        watch.addAll(keys);
+        return ask(redis -> {
+            if (!keys.isEmpty() && reply(redis, watch) instanceof Refusal refusal) {
+                close(); // The server may have kept some of the keys.
+                return refusal;
+            }
+            check.run();
+            for (List<byte[]> words : List.of(Rewriter.of("MULTI"), command, Rewriter.of("EXEC"))) {
+                redis.send(words.toArray(byte[][]::new));
+            }
+            redis.flush();
+            Object begun = redis.receive();
+            Object queued = redis.receive();
+            Object executed = redis.receive();
+            if (begun instanceof Refusal) {
+                throw new IOException("it has refused MULTI");
+            } else if (executed == null) {
+                check.run();
+                throw new IOException("it has dropped a transaction"); // For lack of memory, or for a late request.
+            }
+            return queued instanceof Refusal ? queued : executed instanceof List<?> all ? all.getFirst() : executed;
+        });
+    }
+
+    private static @Nullable Object reply(RedisConnection redis, List<byte[]> command) throws IOException {
+        redis.send(command.toArray(byte[][]::new));
+        redis.flush();
+        return redis.receive();
+    }
+
+    private @Nullable Object ask(Attempt attempt) {
         while (true) {
             String trouble;
             try {
                 connection = connection != null ? connection : opener.open();
-                connection.send(command.toArray(byte[][]::new));
-                connection.flush();
-                Object reply = connection.receive();
+                Object reply = attempt.run(connection);
                 if (!(reply instanceof Refusal refusal
                         && PASSING.matcher(refusal.message()).lookingAt())) {
                     outage.answered();

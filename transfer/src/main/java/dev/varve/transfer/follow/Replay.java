@@ -2,6 +2,7 @@ package dev.varve.transfer.follow;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.client.Entry;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
@@ -23,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Commands go in batches. A batch is one script, and so one write, which also replaces the {@link Position} that it
  * expects by the next one. So a batch can be sent again whenever its outcome is unknown. A transaction would not do: it
  * goes on behind a command that fails.
+ *
+ * <p>Unless the move overwrites, a batch replaces no write of a program. {@link OtherWriters} finds the writes before
+ * the {@code WATCH} of its keys, and a later write makes its {@code EXEC} fail.
  */
 final class Replay implements AutoCloseable {
 
@@ -34,9 +38,9 @@ final class Replay implements AutoCloseable {
 
     /**
      * The last key has the position: as the first one, it would make its shard the home of every batch.
-     * The arguments are the expected position, the next one, the stem and steps of the
-     * expected one, and each step as its length and its words. The reply is 0 for success, -1 for another position, or
-     * the index and the error of the step that has failed.
+     * The key before it gets the signature. The arguments are the expected position, the next one, the stem and steps
+     * of the expected one, the signature, and each step as its length and its words. The reply is 0 for success, -1 for
+     * another position, or the index and the error of the step that has failed.
      */
     private static final String SCRIPT = """
             local state = KEYS[#KEYS]
@@ -44,7 +48,8 @@ final class Replay implements AutoCloseable {
             if at == ARGV[2] then return 0 end
             if at ~= ARGV[1] then return -1 end
             local words, unpack, type = ARGV, unpack, type
-            local i, last, done = 5, #words, 0
+            local i, last, done = 6, #words, 0
+            redis.call('SET', KEYS[#KEYS - 1], words[5])
             while i <= last do
               local to = i + words[i]
               local reply = apply(unpack(words, i + 1, to))
@@ -85,6 +90,9 @@ final class Replay implements AutoCloseable {
     private final List<Step> batch = new ArrayList<>();
     private long batchBytes;
 
+    /** Whether a further step waits behind the batch that is being applied. */
+    private boolean isBatchFull;
+
     Replay(Move move, Slots slots) {
         this.move = move;
         this.scope = move.scope();
@@ -117,10 +125,7 @@ final class Replay implements AutoCloseable {
 
     /** Forgets the position, and deletes the keys of this master. */
     void beginCopy() {
-        Position reached = position();
-        if (reached != null && reached.ticket() == null && !move.overwrites()) { // A ticket's step has no position.
-            new OtherWriters(move, slots).requireNone();
-        }
+        move.requireNoOtherWriter();
         stored = move.reset(slots);
         if (hasKeys) {
             delete(scope.databases());
@@ -241,7 +246,9 @@ final class Replay implements AutoCloseable {
             long bytes = step.sizeBytes();
             if (!batch.isEmpty()
                     && (batch.size() >= growth * BATCH_STEPS || batchBytes + bytes > (long) growth * BATCH_BYTES)) {
+                isBatchFull = true;
                 flush(i);
+                isBatchFull = false;
             }
             batch.add(step);
             batchBytes += bytes;
@@ -295,10 +302,14 @@ final class Replay implements AutoCloseable {
     /** Stores a long string outside of a script. That is atomic, and can be repeated while the position stays. */
     private void upload(Step step, List<byte[]> command, Position next) {
         apply(List.of(), stored()); // Fails if another import has taken over.
-        if (port.ask(command) instanceof Refusal refusal) {
+        Runnable announce = () -> {
+            move.requireNoOtherWriter();
+            move.signatures().announce(command.get(1), command.get(2).length);
+        };
+        if (port.askAfter(announce, command) instanceof Refusal refusal) {
             throw refused(step, refusal.message());
         }
-        Object reply = port.ask(script(List.of(), next));
+        Object reply = port.ask(script(List.of(), List.of(), next));
         if (reply instanceof Refusal refusal) {
             throw Port.refused("store the position", refusal.message());
         }
@@ -309,7 +320,8 @@ final class Replay implements AutoCloseable {
 
     /** Returns null if the steps are applied, and a refusal if nothing was written. */
     private @Nullable Refusal attempt(List<Step> steps, Position next) {
-        Object reply = port.ask(script(steps, next));
+        List<byte[]> keys = keys(steps);
+        Object reply = write(keys, script(steps, keys, next));
         if (reply instanceof Refusal refusal) {
             return refusal;
         } else if (reply instanceof List<?> failure
@@ -329,7 +341,7 @@ final class Replay implements AutoCloseable {
     }
 
     private void use(Ticket ticket, Step step) {
-        Object reply = port.ask(ticket.use(stored(), step));
+        Object reply = write(step.keys(), ticket.use(stored(), step));
         if (reply instanceof Refusal refusal) {
             throw refused(step, refusal.message());
         }
@@ -350,17 +362,27 @@ final class Replay implements AutoCloseable {
         return Port.refused("apply " + step.describe(), error);
     }
 
-    private List<byte[]> script(List<Step> steps, Position next) {
+    private @Nullable Object write(List<byte[]> keys, List<byte[]> script) {
+        Runnable check = () -> move.requireNoOtherWriter(isBatchFull ? stateKey : null);
+        return move.overwrites() ? port.ask(script) : port.askIfUnchanged(keys, check, script);
+    }
+
+    private static List<byte[]> keys(List<Step> steps) {
         Map<ByteBuffer, byte[]> keys = new LinkedHashMap<>();
         for (Step step : steps) {
             step.keys().forEach(key -> keys.put(ByteBuffer.wrap(key), key));
         }
-        keys.put(ByteBuffer.wrap(stateKey), stateKey);
+        return List.copyOf(keys.values());
+    }
+
+    private List<byte[]> script(List<Step> steps, List<byte[]> keys, Position next) {
+        Entry signature = move.signatures().signature(keys);
         Position at = stored();
-        List<byte[]> command = Rewriter.of("EVAL", TiedMembers.script(SCRIPT, steps), keys.size());
-        command.addAll(keys.values());
+        List<byte[]> command = Rewriter.of("EVAL", TiedMembers.script(SCRIPT, steps), keys.size() + 2);
+        command.addAll(keys);
+        command.addAll(List.of(signature.key(), stateKey));
         command.addAll(
-                Rewriter.of(at.text(), next.text(), at.plus(0, datesFields).stem(), at.steps()));
+                Rewriter.of(at.text(), next.text(), at.plus(0, datesFields).stem(), at.steps(), signature.value()));
         for (Step step : steps) {
             command.add(Numbers.text(step.words().size()));
             command.addAll(step.words());

@@ -9,6 +9,7 @@
  * TiedMembers pops that select the same members as in Redis
  * SourceWatch late writes and promoted replicas                  StreamComparison  streams that differ at the end
  * StoredReplicas  the replicas of the source, for later runs
+ * OtherWriters    watches the target for ForeignKeys: those that a write without Signatures has changed
  * Move        the target: its Scope, the state of the move, and the LastStep
  * </pre>
  *

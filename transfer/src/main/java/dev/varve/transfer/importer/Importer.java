@@ -61,6 +61,7 @@ public final class Importer {
     private final Meter progress;
     private final boolean keepGoing;
     private final boolean overwrites;
+    private final Signer signer;
     private final Flight flight;
     private final Delays delays;
     private final OwnWrites own = new OwnWrites();
@@ -107,8 +108,14 @@ public final class Importer {
      * @param parallel the most requests at once
      * @param keepGoing whether the import goes on after an entry that is refused
      * @param overwrites whether it replaces the values that the server has
+     * @param signer marks its writes
      */
-    public record Options(int parallel, boolean keepGoing, boolean overwrites) {}
+    public record Options(int parallel, boolean keepGoing, boolean overwrites, Signer signer) {
+
+        public Options(int parallel, boolean keepGoing, boolean overwrites) {
+            this(parallel, keepGoing, overwrites, Signer.NONE);
+        }
+    }
 
     /** An item and its value, which is empty for a part. */
     private record Ready(Item item, byte[] value) {}
@@ -121,6 +128,7 @@ public final class Importer {
         this.progress = progress;
         this.keepGoing = options.keepGoing();
         this.overwrites = options.overwrites();
+        this.signer = options.signer();
         this.existing = new ExistingKeys(client, outage, own);
         this.flight = new Flight(options.parallel(), this::work);
         this.delays = new Delays(deadlines);
@@ -205,8 +213,9 @@ public final class Importer {
     }
 
     private void addPart(Item part, @Nullable Item next) {
-        PartSequence sequence =
-                open != null ? open : new PartSequence(part.key(), client, outage, overwrites ? null : existing);
+        PartSequence sequence = open != null
+                ? open
+                : new PartSequence(part.key(), client, outage, signer, overwrites ? null : existing);
         open = sequence.add(next) ? sequence : null;
         sequences.put(part.ordinal(), sequence);
         flight.add(part);
@@ -339,6 +348,7 @@ public final class Importer {
                 // The server tests the condition of an upload only at its end.
                 finding = overwrites ? Finding.ABSENT : existing.compareLong(item);
                 if (finding == Finding.ABSENT) {
+                    signer.announce(item.key(), item.valueBytes());
                     client.put(
                             item.key(), item.valueBytes(), value, new PutOptions(item.timeLeft(), null, !overwrites));
                 }
@@ -428,6 +438,7 @@ public final class Importer {
         boolean ifAbsent = expected == null && !overwrites;
         if (entries.size() == 1) { // A value of any length, without a copy as JSON.
             Ready entry = entries.getFirst();
+            signer.announce(entry.item().key(), entry.value().length);
             return client.put(
                     entry.item().key(),
                     entry.value(),
@@ -447,7 +458,8 @@ public final class Importer {
                 batch.put(item.current(item.part()));
             }
         }
-        return client.write(batch).revision();
+        List<byte[]> keys = entries.stream().map(entry -> entry.item().key()).toList();
+        return client.write(signer.sign(batch, keys)).revision();
     }
 
     /** Corrects the deadlines of entries whose write was slow. Returns the revision that they have then. */

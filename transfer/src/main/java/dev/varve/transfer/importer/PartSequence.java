@@ -33,6 +33,7 @@ final class PartSequence {
     private final byte[] key;
     private final VarveClient client;
     private final Outage outage;
+    private final Signer signer;
 
     /** Null if the import overwrites. */
     private final @Nullable ExistingKeys existing;
@@ -60,7 +61,8 @@ final class PartSequence {
 
     private volatile boolean isRefused;
 
-    PartSequence(byte[] key, VarveClient client, Outage outage, @Nullable ExistingKeys existing) {
+    PartSequence(byte[] key, VarveClient client, Outage outage, Signer signer, @Nullable ExistingKeys existing) {
+        this.signer = signer;
         this.key = key;
         this.client = client;
         this.outage = outage;
@@ -226,10 +228,9 @@ final class PartSequence {
         }
         while (true) {
             CollectionPart empty = new CollectionPart(key, part.type(), 1, List.of(), item.timeLeft());
+            WriteBatch batch = new WriteBatch().ifRevision(key, expected).put(empty);
             try {
-                revision = client.write(
-                                new WriteBatch().ifRevision(key, expected).put(empty))
-                        .revision();
+                revision = client.write(signer.sign(batch, List.of(key))).revision();
                 outage.answered();
                 return;
             } catch (VarveException e) {
@@ -253,7 +254,7 @@ final class PartSequence {
         } else if (marker != null && isLast && (part.part() > 0 || expected != null)) {
             batch.delete(marker);
         }
-        return batch;
+        return signer.sign(batch, List.of(key));
     }
 
     private static boolean isTooLarge(RefusedException refusal) {
