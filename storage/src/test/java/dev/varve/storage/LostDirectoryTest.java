@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -96,6 +97,17 @@ class LostDirectoryTest {
                 assertThat(store.get(key(number))).as("key %d", number).isEqualTo(VALUE);
             }
             assertThat(store.get(key(99))).isNull();
+        }
+    }
+
+    /** The command {@code cp} truncates and fills the files that exist, so they keep their inodes. */
+    @Test
+    void aCopyOverTheLockFileEndsTheWrites() throws IOException {
+        Files.setLastModifiedTime(data.resolve("LOCK"), FileTime.fromMillis(0)); // The clock of files is coarse.
+        try (Store store = Store.open(data, SMALL)) {
+            store.put(key(1), VALUE);
+            Files.write(data.resolve("LOCK"), Files.readAllBytes(copy.resolve("LOCK")));
+            assertRefuses(store);
         }
     }
 

@@ -261,7 +261,7 @@ public final class DiskFileSystem implements FileSystem {
             } catch (FileAlreadyExistsException e) {
                 // Perhaps since just now: another process may start at the same time.
             }
-            Object key = identity(file);
+            Object key = fileKey(file, Files.readAttributes(file, BasicFileAttributes.class));
             if (LOCKED.contains(key)) { // Checked first: closing a second descriptor could release the lock.
                 throw new LockedException("this process already holds the lock on " + file);
             }
@@ -297,7 +297,13 @@ public final class DiskFileSystem implements FileSystem {
 
     @Override
     public Object identity(Path file) throws IOException {
-        Object key = Files.readAttributes(file, BasicFileAttributes.class).fileKey();
+        BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
+        Object key = fileKey(file, attributes);
+        return attributes.isDirectory() ? key : List.of(key, attributes.lastModifiedTime());
+    }
+
+    private static Object fileKey(Path file, BasicFileAttributes attributes) throws IOException {
+        Object key = attributes.fileKey();
         return key == null ? file.toRealPath() : key;
     }
 

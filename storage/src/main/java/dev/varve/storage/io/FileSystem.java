@@ -69,7 +69,8 @@ public interface FileSystem {
 
     /**
      * Returns an object that is equal for all paths that lead to the same file or directory, such as its device and
-     * inode. By default, nobody else changes the files, so the path itself is enough.
+     * inode. A file gets another identity when it is written, as by a {@code cp} over it. By default, nobody else
+     * changes the files, so the path itself is enough.
      */
     default Object identity(Path path) throws IOException {
         return path;
