@@ -125,6 +125,8 @@ restore:
   deadlines: keep
   # Deletes the users of the backup, so that `first-admin` creates the only one.
   dropUsers: false
+  # Restores the users as they were. By default, users, secrets and rights that were removed later stay removed.
+  oldUsers: false
   # The next three values mean the same as under `backup`. If `from` is backup.repository, they default to those.
   encryptionSecretName: ""
   s3:

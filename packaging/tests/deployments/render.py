@@ -34,7 +34,7 @@ VARIANTS: dict[str, Json] = {
     "restore from a volume": {"restore": {"from": "/backup/old", "claimName": "old", "dropUsers": True}},
     "restore from a bucket": merged(TLS, REDIS, BUCKET, {"restore": {"from": "s3://bucket/varve"}}),
     "other values": OTHERS,
-    "OpenShift": merged(OPENSHIFT, VOLUME, {"restore": {"from": "/backup/varve"}}),
+    "OpenShift": merged(OPENSHIFT, VOLUME, {"restore": {"from": "/backup/varve", "oldUsers": True}}),
     "no pause": {"preStopSeconds": 0},
     "shards": merged(SHARDS, TLS, VOLUME),
     "restore of shards": merged(SHARDS, BUCKET, {"restore": {"from": "s3://bucket/varve", "id": "2026-12-23"}}),
@@ -76,6 +76,8 @@ def test(bench: Bench) -> None:
     assert any(argument.startswith("--allowed-hosts=kv.example,varve,") and ",$(POD).varve-nodes," in argument
                for argument in pod(rendered["other values"])["containers"][0]["args"])
     assert "PersistentVolumeClaim/varve-backup" not in rendered["other values"]
+    assert "--old-users" in pod(rendered["OpenShift"])["initContainers"][0]["args"]
+    assert "--old-users" not in pod(rendered["restore from a bucket"])["initContainers"][0]["args"]
     check_founder(bench)
     check_stop(rendered)
     check_ids(rendered)

@@ -61,6 +61,9 @@ spec:
             {{- if .Values.restore.dropUsers }}
             - --drop-users
             {{- end }}
+            {{- if .Values.restore.oldUsers }}
+            - --old-users
+            {{- end }}
             {{- if $sharded }}
             {{- include "varve.restoreNodes" . | nindent 12 }}
             {{- end }}
