@@ -128,9 +128,10 @@ public final class QueryParameters {
         }
         List<Parameter> parameters = new ArrayList<>(4);
         int at = from;
-        while (at < to) {
+        while (at <= to) {
             int end = indexOf(source, at, to, '&');
-            if (end > at) {
+            // An empty parameter is kept for firstUnknown, since its & may be the end of the value before it.
+            if (end > at || !parameters.isEmpty()) {
                 int equals = indexOf(source, at, end, '=');
                 byte[] name = decode(source, at, equals);
                 byte[] value = equals < end ? decode(source, equals + 1, end) : new byte[0];

@@ -35,7 +35,9 @@ final class UnknownParameters {
         if (known != null && name != null) {
             throw new ProblemException(
                     ErrorCode.UNKNOWN_PARAMETER,
-                    "This route has no query parameter \"" + ParameterText.shown(name) + "\".",
+                    name.isEmpty()
+                            ? "The query has an & without a parameter name behind it."
+                            : "This route has no query parameter \"" + ParameterText.shown(name) + "\".",
                     list(known) + " " + hint(endpoint, known, name) + " Nothing was changed.");
         }
     }

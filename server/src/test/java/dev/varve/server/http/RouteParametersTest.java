@@ -120,6 +120,13 @@ class RouteParametersTest {
         }
     }
 
+    @Test
+    void anAmpersandAtTheEndOfAKeyIsRefused() throws Exception {
+        for (String target : List.of("/delete?key=k&", "/v1/key?key=k&&timeout=5s", "/v1/keys?prefix=k&")) {
+            assertThat(refused(400, "DELETE", target, "")).contains("unknown-parameter", "an & without", "%26");
+        }
+    }
+
     /** A parameter that the route accepts, but never reads, would pass. */
     @ParameterizedTest
     @MethodSource("changes")
