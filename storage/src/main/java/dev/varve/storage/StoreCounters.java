@@ -116,6 +116,7 @@ final class StoreCounters implements StateListener {
                 sizes.space().victims(),
                 sizes.space().uncollectable(),
                 sizes.snapshots(),
+                sizes.oldestReaderNanos(),
                 replayed,
                 openNanos,
                 cutBytes);

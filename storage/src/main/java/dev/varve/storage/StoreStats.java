@@ -39,6 +39,7 @@ package dev.varve.storage;
  * @param victims files that are being collected
  * @param uncollectable files whose space does not come back because something in them cannot be read
  * @param openSnapshots snapshots and cursors that are open
+ * @param oldestReaderNanos age of the oldest of them that keeps overwritten or deleted data; 0 if there is none
  * @param replayedRecords records that were replayed when the store was opened
  * @param openNanos how long opening took
  * @param cutBytes bytes of an unsynced tail that were cut when the store was opened
@@ -79,6 +80,7 @@ public record StoreStats(
         int victims,
         int uncollectable,
         int openSnapshots,
+        long oldestReaderNanos,
         long replayedRecords,
         long openNanos,
         long cutBytes) {

@@ -159,6 +159,10 @@ final class StoreMetrics {
                         "varve_open_snapshots",
                         "Open snapshots and cursors.",
                         sums.sum(each -> each.store().openSnapshots())),
+                Snapshots.gauge(
+                        "varve_oldest_reader_age_seconds",
+                        "Age of the oldest snapshot or cursor that keeps replaced or deleted data; 0 without one.",
+                        sums.max(each -> each.store().oldestReaderNanos()) / 1e9),
                 Snapshots.gauge("varve_open_seconds", "Time taken to open the store.", node.openNanos() / 1e9));
     }
 

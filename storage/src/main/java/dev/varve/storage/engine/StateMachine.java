@@ -52,6 +52,7 @@ import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.EditHistory;
 import dev.varve.storage.versions.EntryHead;
 import dev.varve.storage.versions.Levels;
+import dev.varve.storage.versions.OldReaderWarning;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.RowListener;
@@ -211,6 +212,7 @@ public final class StateMachine implements Closeable {
             this.idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
+            OldReaderWarning oldReaders = new OldReaderWarning(directory.path(), options.snapshotAgeNanos());
             IdleMark idleMark = new IdleMark(log, environment.ticker());
             upkeep.start(new Background(
                     directory,
@@ -237,6 +239,8 @@ public final class StateMachine implements Closeable {
                         clockLag.look();
                         memtables.look();
                         holds.look();
+                        oldReaders.look(
+                                visible.oldestReader(), environment.ticker().nanos());
                         history.look(() -> log.space().isFillingUp());
                         flushDeletes();
                         upkeep.releaseTruncated(log, lastCheckpoint());
@@ -842,7 +846,8 @@ public final class StateMachine implements Closeable {
 
     /** Figures about memtables, tables, delays and space. */
     public StateSizes sizes() {
-        return StateSizes.of(versions.current(), upkeep.background(), pacer, visible.snapshots());
+        return StateSizes.of(
+                versions.current(), upkeep.background(), pacer, visible.snapshots(), visible.oldestReader());
     }
 
     /** The size of the log that is kept for recovery and for its readers. */

@@ -7,6 +7,7 @@ import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.log.ReadMode;
+import dev.varve.storage.versions.OldestReader;
 import dev.varve.storage.versions.RangeCover;
 import dev.varve.storage.versions.RangeLengths;
 import dev.varve.storage.versions.RangeReader;
@@ -300,6 +301,12 @@ final class VisibleState implements Closeable {
 
     void releaseSnapshot(long registered) {
         snapshots.release(registered);
+    }
+
+    /** See {@link SnapshotRegistry#oldestReader}. */
+    @Nullable
+    OldestReader oldestReader() {
+        return snapshots.oldestReader(revision);
     }
 
     /** How many registrations there are. */

@@ -1,6 +1,8 @@
 package dev.varve.storage.maintenance;
 
+import dev.varve.storage.versions.OldestReader;
 import dev.varve.storage.versions.Version;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Metrics about the memtables, tables and files of a store.
@@ -16,6 +18,7 @@ import dev.varve.storage.versions.Version;
  * @param mergeDelayNanos how long writers were delayed because merging was behind
  * @param spaceDelayNanos how long writers were delayed because collection was behind
  * @param snapshots number of readers with a registered revision
+ * @param oldestReaderNanos age of the {@link OldestReader}; 0 if there is none
  * @param space the space use
  */
 public record StateSizes(
@@ -30,6 +33,7 @@ public record StateSizes(
         long mergeDelayNanos,
         long spaceDelayNanos,
         int snapshots,
+        long oldestReaderNanos,
         Space space) {
 
     /**
@@ -45,7 +49,8 @@ public record StateSizes(
     public record Space(
             int valueSegments, long valueBytes, long fileBytes, long liveBytes, int victims, int uncollectable) {}
 
-    public static StateSizes of(Version version, Background background, WritePacer pacer, int snapshots) {
+    public static StateSizes of(
+            Version version, Background background, WritePacer pacer, int snapshots, @Nullable OldestReader oldest) {
         long memory = version.active().usedBytes();
         long entries = version.active().keyEntries();
         for (Version.Frozen frozen : version.frozen()) {
@@ -66,6 +71,7 @@ public record StateSizes(
                 pacer.mergeNanos(),
                 pacer.spaceNanos(),
                 snapshots,
+                oldest == null ? 0 : oldest.ageNanos(),
                 space(files, logBytes, background.collector()));
     }
 

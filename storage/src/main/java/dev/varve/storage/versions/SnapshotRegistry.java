@@ -6,6 +6,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The registered revisions: those that snapshots and cursors read. Flushes and compactions keep the versions that these
@@ -24,6 +25,9 @@ public final class SnapshotRegistry {
 
         /** When the revision was last registered as a current one. */
         private long sinceNanos;
+
+        /** The name of the thread that did so. */
+        private String thread = "";
 
         private boolean expired;
     }
@@ -45,6 +49,7 @@ public final class SnapshotRegistry {
         Held held = readers.computeIfAbsent(revision, r -> new Held());
         held.count++;
         held.sinceNanos = ticker.nanos();
+        held.thread = Thread.currentThread().getName();
     }
 
     /**
@@ -114,6 +119,17 @@ public final class SnapshotRegistry {
                 .mapToLong(Map.Entry::getKey)
                 .findFirst()
                 .orElse(Long.MAX_VALUE);
+    }
+
+    /** The oldest revision before the current one that has not expired; null if there is none. Expires nothing. */
+    public synchronized @Nullable OldestReader oldestReader(long current) {
+        for (Map.Entry<Long, Held> each : readers.headMap(current).entrySet()) {
+            Held held = each.getValue();
+            if (!held.expired) {
+                return new OldestReader(each.getKey(), ticker.nanos() - held.sinceNanos, held.count, held.thread);
+            }
+        }
+        return null;
     }
 
     private void expire(long current) {
