@@ -44,6 +44,9 @@ public final class TableMerger {
 
     private static final Logger logger = LoggerFactory.getLogger(TableMerger.class);
 
+    /** Long keys that compress well could fill the heap with the index of a small table. So it ends at this size. */
+    private static final long INDEX_KEY_BYTES_MAX = 8 << 20;
+
     private final FileSystem files;
     private final FileDeleter deleter;
     private final Path directory;
@@ -271,7 +274,11 @@ public final class TableMerger {
         }
 
         private boolean isFull() {
-            return rangeBytes + (output == null ? 0 : output.writer.sizeBytes()) >= merge.tableBytes();
+            if (output == null) {
+                return rangeBytes >= merge.tableBytes();
+            }
+            return rangeBytes + output.writer.sizeBytes() >= merge.tableBytes()
+                    || (output.writer.indexKeyBytes() >= INDEX_KEY_BYTES_MAX && merge.tableBytes() < Long.MAX_VALUE);
         }
 
         private Table output() throws IOException {

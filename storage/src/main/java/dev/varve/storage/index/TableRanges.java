@@ -11,8 +11,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the range tombstones of a table from its {@link RangeTombstoneBlock}, on demand. Lookups read through the block
- * cache, and cursors past it. Thread-safe.
+ * Reads the range tombstones of a table from its {@link RangeTombstoneBlock}, on demand. Lookups and samples read through
+ * the block cache, and cursors past it. Thread-safe.
  */
 public final class TableRanges implements FragmentSource {
 
@@ -162,18 +162,26 @@ public final class TableRanges implements FragmentSource {
         }
         long fragmentsMax = Math.min(count, (long) block.restarts() * BlockBuilder.RESTART_INTERVAL);
         int step = (int) (1 + fragmentsMax / most);
-        PagedCursor cursor = new PagedCursor(null).open(block, ScanGuard.NONE);
+        PagedCursor cursor = cache.takePagedCursor().open(block, ScanGuard.NONE);
+        try {
+            return new Sample(every(step, fragmentsMax, cursor), step);
+        } finally {
+            cache.giveBack(cursor);
+        }
+    }
+
+    private static List<Fragment> every(int step, long fragmentsMax, PagedCursor cursor) throws IOException {
         List<Fragment> sample = new ArrayList<>();
         for (long i = 0; i < fragmentsMax; i += step) {
             cursor.moveBeforeRestart((int) (i / BlockBuilder.RESTART_INTERVAL));
             for (long skipped = 0; skipped <= i % BlockBuilder.RESTART_INTERVAL; skipped++) {
                 if (!cursor.next()) {
-                    return new Sample(sample, step);
+                    return sample;
                 }
             }
             sample.add(fragment(cursor));
         }
-        return new Sample(sample, step);
+        return sample;
     }
 
     /** Reads the whole block, and verifies its checksums, and the order and number of its range tombstones. */

@@ -80,6 +80,8 @@ public final class TableWriter {
     /** The newest revision in the current group of data blocks. */
     private long groupRevision;
 
+    private long indexKeyBytes;
+
     /** Number of data blocks since the last compressed one. */
     private int plainBlocks;
 
@@ -187,6 +189,7 @@ public final class TableWriter {
         ByteBuffer block = tries ? data.finishCompressed(codec, id, offset) : data.finish(id, offset);
         plainBlocks = block.remaining() < plainBytes ? 0 : plainBlocks + 1;
         blocks.add(new IndexItem(lastKey, writeBlock(block)));
+        indexKeyBytes += lastKey.length;
         if (blocks.size() % GROUP_BLOCKS == 0) {
             endGroup();
         }
@@ -229,6 +232,11 @@ public final class TableWriter {
     /** Size of the file if it ended here, without index and filter. */
     public long sizeBytes() {
         return offset + data.sizeBytes() + deadlines.sizeBytes();
+    }
+
+    /** Size of the keys for the index, which stay in the heap until the table is finished. */
+    public long indexKeyBytes() {
+        return indexKeyBytes;
     }
 
     /** The smallest key greater than the last one. A table that ends here cuts range tombstones at this key. */

@@ -61,6 +61,11 @@ class TableMergerTest {
     }
 
     private List<TableInfo> write(int level, Codec codec, RangeTombstones ranges, long tableBytes) throws IOException {
+        return write(level, codec, digits(), ranges, tableBytes);
+    }
+
+    private List<TableInfo> write(int level, Codec codec, Memtable entries, RangeTombstones ranges, long tableBytes)
+            throws IOException {
         SegmentSet segments = new SegmentSet();
         ValueSegments values = new ValueSegments(
                 DiskFileSystem.instance(), directory, STORE, () -> ++lastId, 1 << 20, codec, segments);
@@ -77,7 +82,7 @@ class TableMergerTest {
                 codec);
         MergeResult merged = merger.write(new MergeRequest(
                 level,
-                digits().cursor(),
+                entries.cursor(),
                 () -> true,
                 null,
                 null,
@@ -97,6 +102,18 @@ class TableMergerTest {
         assertThat(sizeBytes(0, Codec.ZSTD)).isEqualTo(fast);
         assertThat(sizeBytes(1, Codec.ZSTD)).isLessThan(fast * 8 / 10);
         assertThat(sizeBytes(6, Codec.ZSTD)).isLessThan(fast * 8 / 10);
+    }
+
+    @Test
+    void longKeysThatCompressWellEndATableBeforeItsIndexFillsTheHeap() throws IOException {
+        Memtable entries = new Memtable(Arena.ofAuto().allocate(20 << 20, 8), KeyDigests.PLAIN);
+        for (int i = 0; i < 1_100; i++) {
+            byte[] key = ByteBuffer.allocate(16 << 10).putInt((16 << 10) - 4, i).array();
+            entries.add(key, key.length, EntryKind.INLINE, 1, 0, 0, 0, ByteBuffer.allocate(0), 0, 0, 0, 0);
+        }
+        assertThat(write(1, Codec.LZ4, entries, RangeTombstones.NONE, 4 << 20))
+                .map(TableInfo::entries)
+                .containsExactly(513L, 513L, 74L);
     }
 
     private static byte[] key(int number, int part) {
