@@ -11,8 +11,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the range tombstones of a table from its {@link RangeTombstoneBlock}, on demand. Lookups and samples read through
- * the block cache, and cursors past it. Thread-safe.
+ * Reads the range tombstones of a table from its {@link RangeTombstoneBlock}, on demand. Lookups and samples read
+ * through the block cache, and cursors past it. Thread-safe.
  */
 public final class TableRanges implements FragmentSource {
 
