@@ -456,6 +456,7 @@ final class Verification implements AutoCloseable {
                     || name.equals(FileName.LONG_KEYS)
                     || name.equals(FileName.JOURNAL)
                     || name.equals(FileName.CLOCK)
+                    || name.equals(FileName.SCRUB)
                     || name.equals(FileName.INCOMING)
                     || name.equals(FileName.OUTGOING)
                     || name.equals(FileName.HELD)

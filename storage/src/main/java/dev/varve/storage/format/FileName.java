@@ -28,6 +28,8 @@ public record FileName(FileKind kind, long id) {
     public static final String JOURNAL = "journal";
     /** The file with the lag of cluster time behind the wall clock of this machine. It is no part of the store. */
     public static final String CLOCK = "clock";
+    /** The file with the position of an unfinished scrub. All versions accept names with a dot in an empty directory. */
+    public static final String SCRUB = ".scrub";
     /** The directory for files that are being fetched from another member. It is kept until the fetch is complete. */
     public static final String INCOMING = "incoming";
     /** Where earlier versions kept the files that they sent to another member. Opening a store removes it. */

@@ -3,6 +3,7 @@ package dev.varve.storage.maintenance;
 import dev.varve.storage.compaction.CompactionPicker;
 import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.LogOwner;
+import dev.varve.storage.files.ScrubFile;
 import dev.varve.storage.files.StateListener;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.StoreDirectory;
@@ -96,8 +97,16 @@ public final class Background implements AutoCloseable {
         BlockCache apart = new BlockCache(SCRUB_CACHE_BYTES, Long.MAX_VALUE);
         Function<TableInfo, TableReader> fresh =
                 info -> new TableReader(environment.files(), directory.path(), storeId, info, log.segments(), apart);
-        this.scrubber =
-                new Scrubber(environment.ticker(), manifest, editor, versions, log.segments(), fresh, work, damages);
+        this.scrubber = new Scrubber(
+                environment.ticker(),
+                manifest,
+                editor,
+                versions,
+                log.segments(),
+                fresh,
+                work,
+                damages,
+                new ScrubFile(directory));
         this.repairer = new Repairer(
                 versions,
                 editor,

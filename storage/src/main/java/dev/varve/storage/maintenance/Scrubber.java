@@ -1,5 +1,6 @@
 package dev.varve.storage.maintenance;
 
+import dev.varve.storage.files.ScrubFile;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -25,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -33,6 +35,10 @@ import org.slf4j.LoggerFactory;
  * good copy exists. A pass starts an hour after the store was opened, a week after the last one, and on request. It
  * reads at most {@value #BYTES_PER_SECOND} bytes a second, and is slowed like a merge that is not urgent. Owns its
  * thread; thread-safe.
+ *
+ * <p>A pass over a terabyte takes nine hours. So it reads the files in the order of their ids, and saves its position
+ * ({@link ScrubFile}). After a restart it continues at once. The position never passes a damaged file, since the store
+ * forgets damage when it is closed.
  *
  * <p>The stores of a node take turns, file by file. A requested pass goes first.
  *
@@ -49,6 +55,7 @@ public final class Scrubber implements Closeable {
 
     private static final long FIRST_NANOS = TimeUnit.HOURS.toNanos(1);
     private static final long PERIOD_NANOS = TimeUnit.DAYS.toNanos(7);
+    private static final long SAVE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final Ticker ticker;
     private final Manifest manifest;
@@ -60,6 +67,7 @@ public final class Scrubber implements Closeable {
     private final Turns turns;
     private final TimeLine time;
     private final Damages damages;
+    private final ScrubFile position;
     private final SegmentVerifier verifier;
     private final OwnedThread thread = OwnedThread.patient("varve-scrub", this::run);
     private final ReentrantLock lock = new ReentrantLock();
@@ -123,7 +131,8 @@ public final class Scrubber implements Closeable {
             SegmentSet segments,
             Function<TableInfo, TableReader> readers,
             SharedWork work,
-            Damages damages) {
+            Damages damages,
+            ScrubFile position) {
         this.ticker = ticker;
         this.manifest = manifest;
         this.editor = editor;
@@ -135,7 +144,8 @@ public final class Scrubber implements Closeable {
         this.time = new TimeLine(ticker);
         this.damages = damages;
         this.verifier = new SegmentVerifier(manifest.state().storeId(), segments, this::passed);
-        this.dueNanos = ticker.nanos() + FIRST_NANOS;
+        this.position = position;
+        this.dueNanos = ticker.nanos() + (position.isUnfinished() ? 0 : FIRST_NANOS);
     }
 
     /** Starts the thread, which waits until a pass is due. */
@@ -245,7 +255,8 @@ public final class Scrubber implements Closeable {
     }
 
     private void pass() {
-        ManifestState state = manifest.state();
+        long afterId = requested ? 0 : position.read(); // A requested pass reads everything.
+        List<Part> parts = partsAfter(afterId);
         verifyManifest();
         recount();
         for (Part part : others) {
@@ -253,12 +264,17 @@ public final class Scrubber implements Closeable {
                 damages.repaired(part.name().toString());
             }
         }
-        for (TableInfo table : state.tables()) {
-            verifyPart(new FileName(FileKind.TABLE, table.id()), () -> verifyTable(table.id()));
+        long savedNanos = ticker.nanos();
+        boolean intact = true;
+        for (Part part : parts) {
+            intact &= verifyPart(part);
+            afterId = intact ? part.name().id() : afterId;
+            if (ticker.nanos() - savedNanos >= SAVE_NANOS) {
+                position.write(afterId);
+                savedNanos = ticker.nanos();
+            }
         }
-        for (Segment segment : segments.all()) {
-            verifyPart(segment.name(), () -> verifySegment(segment.id()));
-        }
+        position.delete();
     }
 
     private void recount() {
@@ -269,10 +285,24 @@ public final class Scrubber implements Closeable {
         }
     }
 
-    private void verifyPart(FileName name, Step step) {
-        if (verify(name, step)) {
-            damages.sound(name.toString());
+    /** The tables and segments with a higher id, in the order of their ids. */
+    private List<Part> partsAfter(long id) {
+        Stream<Part> tables = manifest.state().tables().stream()
+                .map(table -> new Part(new FileName(FileKind.TABLE, table.id()), () -> verifyTable(table.id())));
+        Stream<Part> ofSegments =
+                segments.all().stream().map(segment -> new Part(segment.name(), () -> verifySegment(segment)));
+        return Stream.concat(tables, ofSegments)
+                .filter(part -> Long.compareUnsigned(part.name().id(), id) > 0)
+                .sorted((a, b) -> Long.compareUnsigned(a.name().id(), b.name().id()))
+                .toList();
+    }
+
+    private boolean verifyPart(Part part) {
+        boolean sound = verify(part.name(), part.step());
+        if (sound) {
+            damages.sound(part.name().toString());
         }
+        return sound;
     }
 
     /** Verifies the manifest. If it is damaged, {@link Manifest#verify} rewrites it from memory, which repairs it. */
@@ -333,11 +363,15 @@ public final class Scrubber implements Closeable {
         }
     }
 
-    private void verifySegment(long id) throws IOException {
-        try (VersionSet.Pin _ = versions.pin()) {
-            Segment segment = segments.find(id);
-            if (segment != null && isKnown(segment)) {
+    /** Pins no files, since a large segment takes minutes, during which the store could free no space. */
+    private void verifySegment(Segment segment) throws IOException {
+        try {
+            if (isKnown(segment)) {
                 verifier.verify(segment);
+            }
+        } catch (IOException e) {
+            if (isKnown(segment)) { // Otherwise it was dropped and closed meanwhile.
+                throw e;
             }
         }
     }
