@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Level 0 is due when it has {@value #YOUNG_TABLES} tables. Another level is due when it reaches its limit, which is
  * usually its {@linkplain LevelSizes target}. But a level may be far above its target after an upgrade, or after
- * deletes have emptied the last level. So from level 2 on, a limit starts at the size of its level, and falls by at most
- * one unit with each flush. The excess is then merged along with the writes, and not all at once.
+ * deletes have emptied the last level. So from level 2 on, a limit starts at the size of its level, and falls by at
+ * most one unit with each flush. The excess is then merged along with the writes, and not all at once.
  *
  * <p>Moves come first, since they only edit the manifest. A level that has reached its target moves all tables that
  * overlap nothing in the next level. That is also how a store gets one more level: each level moves down as a whole.
@@ -45,7 +45,7 @@ public final class CompactionPicker {
     /** Neighbours are joined instead of moved if the tables of the next level are this many times as large. */
     private static final int JOIN_RATIO = 6;
 
-    /** A table with mostly tombstones is merged first if it overlaps at most this many full tables of the next level. */
+    /** A table with mostly tombstones is merged first if it overlaps at most this many full tables below it. */
     private static final int FIRST_TABLES = 18;
 
     /** A table with range tombstones counts as mostly tombstones up to a unit divided by this. */

@@ -28,7 +28,7 @@ public record FileName(FileKind kind, long id) {
     public static final String JOURNAL = "journal";
     /** The file with the lag of cluster time behind the wall clock of this machine. It is no part of the store. */
     public static final String CLOCK = "clock";
-    /** The file with the position of an unfinished scrub. All versions accept names with a dot in an empty directory. */
+    /** The file with the position of an unfinished scrub. It is no part of the store, and older versions ignore it. */
     public static final String SCRUB = ".scrub";
     /** The directory for files that are being fetched from another member. It is kept until the fetch is complete. */
     public static final String INCOMING = "incoming";

@@ -45,9 +45,9 @@ record DiskShare(
     }
 
     /**
-     * Returns the size of a segment for whose collection a store keeps space, if that exceeds the usual size. It follows
-     * the segments that exist, and not those that the store could have. So an upgrade takes no space from a full disk.
-     * One large record does not count in a small store.
+     * Returns the size of a segment for whose collection a store keeps space, if that exceeds the usual size. It
+     * follows the segments that exist, and not those that the store could have. So an upgrade takes no space from a
+     * full disk. One large record does not count in a small store.
      *
      * @param largestBytes size of the store's largest segment
      */
