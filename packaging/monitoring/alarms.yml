@@ -60,6 +60,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free."
           manual: docs/operations/server.md#the-disk-is-full
 
+      - alert: VarveStoreOutgrowsMemory
+        expr: varve_metadata_bytes / varve_metadata_limit_bytes > 0.75
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store on {{ $labels.instance }} nears the largest size for its memory."
+          manual: docs/reference/limits.md#the-size-of-a-store
+
       - alert: VarveDiskFull
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="disk-full"}[5m])) > 0
         for: 1m

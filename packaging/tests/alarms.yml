@@ -18,6 +18,8 @@ tests:
       - {series: 'varve_peer_reachable{job="kv", instance="a", peer="b"}', values: 1x120}
       - {series: 'varve_peer_lag_entries{job="kv", instance="a", peer="b"}', values: 9000-50x120}
       - {series: 'varve_disk_free_bytes{job="kv", instance="a"}', values: 6000000000x120}
+      - {series: 'varve_metadata_bytes{job="kv", instance="a"}', values: 70x120}
+      - {series: 'varve_metadata_limit_bytes{job="kv", instance="a"}', values: 100x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.01"}', values: 0+999x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="1.0"}', values: 0+1000x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="+Inf"}', values: 0+1000x120}
@@ -60,6 +62,8 @@ tests:
       - {series: 'varve_peer_reachable{job="kv", instance="a", peer="b"}', values: 0x120}
       - {series: 'varve_peer_lag_entries{job="kv", instance="a", peer="b"}', values: 0+50x120}
       - {series: 'varve_disk_free_bytes{job="kv", instance="a"}', values: 4294967296x120}
+      - {series: 'varve_metadata_bytes{job="kv", instance="a"}', values: 80x120}
+      - {series: 'varve_metadata_limit_bytes{job="kv", instance="a"}', values: 100x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.1"}', values: 0+95x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="0.2"}', values: 0+100x120}
       - {series: 'varve_log_sync_duration_seconds_bucket{job="kv", instance="a", le="+Inf"}', values: 0+100x120}
@@ -97,6 +101,7 @@ tests:
           - {labels: '{alertname="VarvePeerUnreachable"}', value: 1}
           - {labels: '{alertname="VarvePeerFallsBehind"}', value: 1}
           - {labels: '{alertname="VarveDiskAlmostFull"}', value: 1}
+          - {labels: '{alertname="VarveStoreOutgrowsMemory"}', value: 1}
           - {labels: '{alertname="VarveDiskFull"}', value: 1}
           - {labels: '{alertname="VarveDiskFails"}', value: 1}
           - {labels: '{alertname="VarveDiskSlow"}', value: 1}

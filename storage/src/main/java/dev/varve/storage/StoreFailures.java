@@ -3,6 +3,7 @@ package dev.varve.storage;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.files.UnusableDirectoryException;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.io.DirectoryLostException;
@@ -11,6 +12,7 @@ import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.LogFailedException;
 import dev.varve.storage.log.NoMemoryException;
 import dev.varve.storage.log.OutcomeUnknownException;
+import dev.varve.storage.maintenance.MetadataBudget;
 import dev.varve.storage.versions.SnapshotExpiredException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -129,5 +131,15 @@ final class StoreFailures {
                 "the disk is full, nothing was written: " + space
                         + ". Reads and deletes go on; free some space, and writing resumes by itself",
                 cause);
+    }
+
+    static StoreException tooManyFiles(MetadataBudget budget, int clusterLevel) {
+        return new StoreException(
+                Kind.DISK_FULL,
+                "the store is too large for its memory, nothing was written: keeping track of its files takes "
+                        + budget.usedBytes() + " bytes of heap, and the limit is " + budget.limitBytes()
+                        + ". Reads and deletes go on. Restart with more memory"
+                        + (clusterLevel < ClusterLevel.VERSION_0_7 ? ", or let the level rise to 10" : "")
+                        + "; see docs/reference/limits.md#the-size-of-a-store");
     }
 }

@@ -10,6 +10,7 @@ import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.GroupCommit;
+import dev.varve.storage.maintenance.MetadataBudget;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -149,6 +150,11 @@ public final class StoreWriter {
         StoreException failure = failure();
         if (failure != null) {
             throw failure;
+        }
+        MetadataBudget metadata = state.resources().metadata();
+        boolean raisesLevel = levelDue > state.clusterLevel(); // That may free most of the memory.
+        if (metadata.isExceeded() && !raisesLevel && claim(batch) == SpaceClaim.DATA) {
+            throw StoreFailures.tooManyFiles(metadata, state.clusterLevel());
         }
         if (state.lacksSpace() && claim(batch) == SpaceClaim.DATA) {
             CollectionChanges collections = batch.collections();

@@ -117,9 +117,17 @@ public final class MetricsPage {
                 new ArrayList<>(StoreMetrics.collect(sums, shared.of(replicas).all()));
         metrics.addAll(ClusterMetrics.collect(served.view(), sums, admin.lastComparison()));
         long bytesInFlight = sums.root().sequencer().bytesInFlight();
+        NodeResources resources = replicas.getFirst().store().state().resources();
+        metrics.add(Snapshots.gauge(
+                "varve_metadata_bytes",
+                "Estimated heap that keeps track of the files.",
+                resources.metadata().usedBytes()));
+        metrics.add(Snapshots.gauge(
+                "varve_metadata_limit_bytes",
+                "Above this heap for the files, only deletes are written.",
+                resources.metadata().limitBytes()));
         ShardHost host = served.shards();
         if (host != null && host.isSharded()) {
-            NodeResources resources = replicas.getFirst().store().state().resources();
             metrics.addAll(
                     ShardMetrics.collect(served, resources, load.get().windows().getFirst()));
             bytesInFlight = replicas.getFirst().nodeBytesInFlight();

@@ -11,6 +11,7 @@ import dev.varve.storage.log.SharedDisk;
 import dev.varve.storage.maintenance.IdleCache;
 import dev.varve.storage.maintenance.MemtableBudget;
 import dev.varve.storage.maintenance.MergePacer;
+import dev.varve.storage.maintenance.MetadataBudget;
 import dev.varve.storage.maintenance.SharedWork;
 import dev.varve.storage.versions.Applier;
 import dev.varve.storage.versions.VersionSet;
@@ -82,7 +83,10 @@ public final class NodeResources {
         this.idleCache =
                 new IdleCache(environment.ticker(), () -> sum(StoreUse::requests), this::lookups, cache::clear);
         this.memtables = new MemtableBudget(environment.ticker(), options.memtableBytes(), this::isShared);
-        this.work = new SharedWork(new MergePacer(environment.ticker(), this::waitsForMerges), this::isShared);
+        this.work = new SharedWork(
+                new MergePacer(environment.ticker(), this::waitsForMerges),
+                this::isShared,
+                new MetadataBudget(environment.heapBytes() / MetadataBudget.HEAP_DIVISOR));
     }
 
     /** The most replicas of shards that the node should hold. The root does not count. */
@@ -115,6 +119,11 @@ public final class NodeResources {
     public long roomBytes() throws IOException {
         return disk.commonBytes(
                 environment.files().usableBytes(root), environment.files().totalBytes(root), segmentBytes);
+    }
+
+    /** The heap for the files of all stores. */
+    public MetadataBudget metadata() {
+        return work.metadata();
     }
 
     /** The number of threads that wait for their turn to flush, merge, collect or scrub. */

@@ -36,6 +36,7 @@ public final class Background implements AutoCloseable {
     private static final long SCRUB_CACHE_BYTES = 0;
 
     private final Manifest manifest;
+    private final MetadataBudget.Share metadata;
     private final VersionEditor editor;
     private final Collector collector;
     private final Compactor compactor;
@@ -73,6 +74,7 @@ public final class Background implements AutoCloseable {
         Environment environment = directory.environment();
         this.log = log;
         this.manifest = directory.manifest();
+        this.metadata = work.metadata().new Share();
         StoreId storeId = manifest.state().storeId();
         TableMerger merger = new TableMerger(
                 environment.files(),
@@ -129,6 +131,7 @@ public final class Background implements AutoCloseable {
                 merger,
                 readers,
                 () -> {
+                    metadata.count(manifest.state());
                     compactor.repeatWake();
                     compactor.wakeForCursors();
                     versions.deletedStretches().giveWay();
@@ -142,6 +145,7 @@ public final class Background implements AutoCloseable {
 
     /** Starts all threads. If that fails, some may run until this object is closed. */
     public void start() {
+        metadata.count(manifest.state());
         compactor.start();
         scrubber.start();
         flusher.start();
@@ -187,5 +191,6 @@ public final class Background implements AutoCloseable {
         compactor.close();
         flusher.close();
         editor.deleteUnused();
+        metadata.close();
     }
 }

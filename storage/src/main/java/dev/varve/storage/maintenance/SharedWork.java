@@ -18,6 +18,7 @@ public final class SharedWork {
 
     private final MergePacer pacer;
     private final BooleanSupplier shared;
+    private final MetadataBudget metadata;
 
     /**
      * Creates the turns.
@@ -25,13 +26,18 @@ public final class SharedWork {
      * @param pacer slows the merges of all stores, since they delay the fsyncs of all
      * @param shared returns whether the node has more than its root
      */
-    public SharedWork(MergePacer pacer, BooleanSupplier shared) {
+    public SharedWork(MergePacer pacer, BooleanSupplier shared, MetadataBudget metadata) {
+        this.metadata = metadata;
         this.pacer = pacer;
         this.shared = shared;
     }
 
     public MergePacer pacer() {
         return pacer;
+    }
+
+    public MetadataBudget metadata() {
+        return metadata;
     }
 
     boolean isShared() {

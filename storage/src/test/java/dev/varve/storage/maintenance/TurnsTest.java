@@ -17,7 +17,8 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class TurnsTest {
 
-    private final SharedWork work = new SharedWork(new MergePacer(() -> 0, () -> false), () -> true);
+    private final SharedWork work =
+            new SharedWork(new MergePacer(() -> 0, () -> false), () -> true, new MetadataBudget(0));
 
     /** Starts a task, and returns when it waits for a turn. */
     private CompletableFuture<Boolean> waiting(BooleanSupplier task) {
