@@ -8,6 +8,7 @@ import dev.varve.replication.messages.Commands;
 import dev.varve.storage.StoreStats;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -47,6 +48,7 @@ class ThrottleTest {
                 Random random = new Random(i);
                 clients.add(threads.submit(() -> {
                     while (!done.getAsBoolean()) {
+                        InProcessCluster.until("no follower lags", () -> lagInBatches(cluster) <= 2 * CLIENTS);
                         InProcessCluster.write(node, Commands.of(nextBatch(random)));
                     }
                     return null;
@@ -56,6 +58,14 @@ class ThrottleTest {
                 client.get();
             }
         }
+    }
+
+    /** The log is short. A follower that lacked more would fetch a checkpoint, and refuse its clients meanwhile. */
+    private static long lagInBatches(InProcessCluster cluster) {
+        LongSummaryStatistics revisions = InProcessCluster.NAMES.stream()
+                .mapToLong(node -> cluster.node(node).replica().store().revision())
+                .summaryStatistics();
+        return revisions.getMax() - revisions.getMin();
     }
 
     private Write nextBatch(Random random) {
