@@ -14,7 +14,7 @@ public record Health(State state, String detail) {
         OK,
         /** No space is left: writes are refused until there is some, reads go on. */
         DISK_FULL,
-        /** Tables cannot be written: writes are refused until they can, reads go on. */
+        /** Tables cannot be written, or are too many for the memory: writes are refused, reads go on. */
         BLOCKED,
         /**
          * The log or the manifest failed, or the directory was moved: writes are refused until the store is opened

@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.LogCompactedException;
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.files.UnusableDirectoryException;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
@@ -12,7 +13,6 @@ import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.LogFailedException;
 import dev.varve.storage.log.NoMemoryException;
 import dev.varve.storage.log.OutcomeUnknownException;
-import dev.varve.storage.maintenance.MetadataBudget;
 import dev.varve.storage.versions.SnapshotExpiredException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -133,11 +133,11 @@ final class StoreFailures {
                 cause);
     }
 
-    static StoreException tooManyFiles(MetadataBudget budget, int clusterLevel) {
+    static StoreException tooManyFiles(NodeResources node, int clusterLevel) {
         return new StoreException(
                 Kind.DISK_FULL,
                 "the store is too large for its memory, nothing was written: keeping track of its files takes "
-                        + budget.usedBytes() + " bytes of heap, and the limit is " + budget.limitBytes()
+                        + node.metadataBytes() + " bytes of heap, and the limit is " + node.metadataLimitBytes()
                         + ". Reads and deletes go on. Restart with more memory"
                         + (clusterLevel < ClusterLevel.VERSION_0_7 ? ", or let the level rise to 10" : "")
                         + "; see docs/reference/limits.md#the-size-of-a-store");

@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.ClusterTime;
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
@@ -10,7 +11,6 @@ import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.GroupCommit;
-import dev.varve.storage.maintenance.MetadataBudget;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -151,10 +151,9 @@ public final class StoreWriter {
         if (failure != null) {
             throw failure;
         }
-        MetadataBudget metadata = state.resources().metadata();
-        boolean raisesLevel = levelDue > state.clusterLevel(); // That may free most of the memory.
-        if (metadata.isExceeded() && !raisesLevel && claim(batch) == SpaceClaim.DATA) {
-            throw StoreFailures.tooManyFiles(metadata, state.clusterLevel());
+        StoreException tooLarge = tooLarge();
+        if (tooLarge != null && claim(batch) == SpaceClaim.DATA) {
+            throw tooLarge;
         }
         if (state.lacksSpace() && claim(batch) == SpaceClaim.DATA) {
             CollectionChanges collections = batch.collections();
@@ -168,6 +167,13 @@ public final class StoreWriter {
                             ? "a write beyond --max-batch-bytes counts as data, also if it only deletes, and "
                             : "the write has " + bytes + " bytes, and ");
         }
+    }
+
+    /** Returns the refusal of new data if the node has too many files for its memory, otherwise null. */
+    public @Nullable StoreException tooLarge() {
+        NodeResources node = state.resources();
+        boolean raisesLevel = levelDue > state.clusterLevel(); // That may free most of the memory.
+        return node.hasTooManyFiles() && !raisesLevel ? StoreFailures.tooManyFiles(node, state.clusterLevel()) : null;
     }
 
     /** How much of the reserve for deletes a batch may use. */
@@ -281,6 +287,10 @@ public final class StoreWriter {
         }
         if (state.lacksSpace() || state.log().space().refusesData()) {
             return new Health(Health.State.DISK_FULL, diskFull("").getMessage());
+        }
+        StoreException tooLarge = tooLarge();
+        if (tooLarge != null) {
+            return new Health(Health.State.BLOCKED, tooLarge.getMessage());
         }
         IOException logBlockage = state.logBlockage();
         if (logBlockage != null) {

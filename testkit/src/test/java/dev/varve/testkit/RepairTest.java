@@ -178,6 +178,21 @@ class RepairTest {
         }
     }
 
+    @Test
+    void theBytesOfTablesThatCannotBeOpenedLeaveTheCountersWithTheirRepair() throws IOException {
+        Fixture fixture = fixture();
+        SimulatedDisk disk = fixture.disk().copy();
+        breakFooters(disk);
+        try (Store replica = open(machine(fixture.disk().copy(), 2));
+                Store store = open(machine(disk, 1))) {
+            assertThat(store.scrub().damages()).isNotEmpty();
+
+            store.state().repairer().repair(_ -> new ReplicaOfTest(replica));
+
+            LiveBytesCheck.check(disk);
+        }
+    }
+
     private static void breakFooters(SimulatedDisk disk) throws IOException {
         for (Path path : disk.paths()) {
             if (path.toString().endsWith(".table")) {

@@ -55,6 +55,7 @@ class SizeLimitTest {
             assertThat(refusal.kind()).isEqualTo(StoreException.Kind.DISK_FULL);
             assertThat(refusal).hasMessageContainingAll("too large for its memory", "the limit is 49152", "Restart");
             assertThat(store.get(key(keys))).isNull();
+            assertThat(store.health().detail()).contains("too large for its memory");
         }
         try (Store store = open(2 * BUDGET_BYTES)) {
             assertThat(put(store, keys)).isNull();
@@ -67,7 +68,7 @@ class SizeLimitTest {
             store.flush();
             store.compact();
 
-            Eventually.until("writes resume", () -> put(store, 0) == null);
+            assertThat(put(store, 0)).isNull();
         }
     }
 }

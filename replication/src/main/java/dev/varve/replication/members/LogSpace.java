@@ -101,8 +101,14 @@ public final class LogSpace implements RaftProposer.Admission {
     /**
      * Returns the space for log that a node reports for one of its stores. Many stores on a small disk have smaller
      * reserves than the leader keeps. Such a reserve is reported as a whole one, so that puts can use all other space.
+     * A node that has too many files for its memory reports only the reserve.
      */
     public static long reportedRoom(Store store) {
+        long room = diskRoom(store);
+        return store.state().resources().hasTooManyFiles() ? Math.min(room, RESERVE_BYTES) : room;
+    }
+
+    private static long diskRoom(Store store) {
         long room = store.logRoom();
         if (!store.state().resources().isShared()) {
             return room;
@@ -196,6 +202,10 @@ public final class LogSpace implements RaftProposer.Admission {
 
     @Override
     public void reserve(SpaceClaim claim, long logBytes) {
+        StoreException tooLarge = claim == SpaceClaim.DATA ? store.writer().tooLarge() : null;
+        if (tooLarge != null) {
+            throw tooLarge;
+        }
         long after = admitted.addAndGet(logBytes);
         if ((after > limit && exceeds(after - limit, claim))
                 || (claim == SpaceClaim.DATA && store.state().lacksSpace())) {

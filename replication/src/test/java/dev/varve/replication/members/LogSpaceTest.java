@@ -62,6 +62,21 @@ class LogSpaceTest {
     }
 
     @Test
+    void aNodeWithTooManyFilesForItsHeapHasRoomOnlyForDeletes() {
+        Environment tiny =
+                new Environment(new SimulatedFileSystem(), Ticker.system(), InstantSource.system(), new Random(1), 600);
+        try (Store large = Store.open(Path.of("/data"), store.options(), tiny)) {
+            LogSpace ofLarge = new LogSpace(large, _ -> new LogSpace.Found(0, rooms, 2));
+
+            assertThat(LogSpace.reportedRoom(store)).isGreaterThan(LogSpace.FULL_BYTES);
+            assertThat(LogSpace.reportedRoom(large)).isEqualTo(LogSpace.RESERVE_BYTES);
+            assertThatThrownBy(() -> ofLarge.reserve(SpaceClaim.DATA, 100))
+                    .hasMessageContaining("too large for its memory");
+            assertThatCode(() -> ofLarge.reserve(SpaceClaim.DELETES, 100)).doesNotThrowAnyException();
+        }
+    }
+
+    @Test
     void aPutIsTakenWhileAMajorityKeepsTheReserve() {
         look(1000, 20, 0);
         assertThat(space.full(true)).isEmpty();

@@ -206,7 +206,7 @@ final class Problems {
                         ErrorCode.DISK_FULL,
                         sentence(failure),
                         "'varve du' shows the largest prefixes, and 'varve del --prefix' deletes one. Or enlarge the"
-                                + " disk of the data directory.");
+                                + " disk of the data directory, if that is full.");
             case QUOTA_EXCEEDED ->
                 new Problem(
                         ErrorCode.QUOTA_EXCEEDED,

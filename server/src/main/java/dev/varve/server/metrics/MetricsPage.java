@@ -119,13 +119,11 @@ public final class MetricsPage {
         long bytesInFlight = sums.root().sequencer().bytesInFlight();
         NodeResources resources = replicas.getFirst().store().state().resources();
         metrics.add(Snapshots.gauge(
-                "varve_metadata_bytes",
-                "Estimated heap that keeps track of the files.",
-                resources.metadata().usedBytes()));
+                "varve_metadata_bytes", "Estimated heap that keeps track of the files.", resources.metadataBytes()));
         metrics.add(Snapshots.gauge(
                 "varve_metadata_limit_bytes",
                 "Above this heap for the files, only deletes are written.",
-                resources.metadata().limitBytes()));
+                resources.metadataLimitBytes()));
         ShardHost host = served.shards();
         if (host != null && host.isSharded()) {
             metrics.addAll(

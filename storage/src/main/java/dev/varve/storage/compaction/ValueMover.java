@@ -49,7 +49,7 @@ final class ValueMover {
     /** Reading a gap of this size costs less than another read. */
     private static final int GAP_BYTES = 4 << 10;
 
-    /** So many reads are announced ahead. A device needs many at once for its full rate. */
+    /** So many reads are prefetched. A device needs many at once for its full rate. */
     static final int READS_AHEAD = 128;
 
     private final SegmentSet segments;
@@ -181,9 +181,9 @@ final class ValueMover {
         for (int from = 0; from < moving.size(); from += reads.getLast().size()) {
             reads.add(moving.subList(from, neighbours(moving, from)));
         }
-        for (int next = 0, announced = 0; next < reads.size(); next++) {
-            for (; announced < Math.min(reads.size(), next + READS_AHEAD); announced++) {
-                List<Row> rows = reads.get(announced);
+        for (int next = 0, hinted = 0; next < reads.size(); next++) {
+            for (; hinted < Math.min(reads.size(), next + READS_AHEAD); hinted++) {
+                List<Row> rows = reads.get(hinted);
                 segment(rows).readAhead(start(rows), end(rows.getLast()) - start(rows));
             }
             read(reads.get(next));

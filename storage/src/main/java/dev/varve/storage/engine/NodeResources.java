@@ -121,9 +121,19 @@ public final class NodeResources {
                 environment.files().usableBytes(root), environment.files().totalBytes(root), segmentBytes);
     }
 
-    /** The heap for the files of all stores. */
-    public MetadataBudget metadata() {
-        return work.metadata();
+    /** The estimated heap for the files of all stores. */
+    public long metadataBytes() {
+        return work.metadata().usedBytes();
+    }
+
+    /** Above these {@link #metadataBytes}, the stores take no new data. */
+    public long metadataLimitBytes() {
+        return work.metadata().limitBytes();
+    }
+
+    /** True if the stores have too many files for the heap. */
+    public boolean hasTooManyFiles() {
+        return work.metadata().isExceeded();
     }
 
     /** The number of threads that wait for their turn to flush, merge, collect or scrub. */

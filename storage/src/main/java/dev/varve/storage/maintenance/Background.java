@@ -74,7 +74,7 @@ public final class Background implements AutoCloseable {
         Environment environment = directory.environment();
         this.log = log;
         this.manifest = directory.manifest();
-        this.metadata = work.metadata().new Share();
+        this.metadata = work.metadata().add(manifest::state);
         StoreId storeId = manifest.state().storeId();
         TableMerger merger = new TableMerger(
                 environment.files(),
@@ -131,7 +131,7 @@ public final class Background implements AutoCloseable {
                 merger,
                 readers,
                 () -> {
-                    metadata.count(manifest.state());
+                    metadata.count();
                     compactor.repeatWake();
                     compactor.wakeForCursors();
                     versions.deletedStretches().giveWay();
@@ -145,7 +145,6 @@ public final class Background implements AutoCloseable {
 
     /** Starts all threads. If that fails, some may run until this object is closed. */
     public void start() {
-        metadata.count(manifest.state());
         compactor.start();
         scrubber.start();
         flusher.start();

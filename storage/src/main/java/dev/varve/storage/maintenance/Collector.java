@@ -224,9 +224,7 @@ final class Collector {
      * @param isAwaited true if a caller waits until nothing is left to do
      */
     synchronized @Nullable Compaction next(Set<Long> held, boolean underWay, boolean isAwaited) {
-        if (lookCadence.isOwed()) {
-            look();
-        }
+        lookIfOwed();
         if (cold != null && (isScarce() || !quiet.lasts())) {
             cold = null;
             setVictims(resting ? Set.of() : victims);
@@ -340,6 +338,13 @@ final class Collector {
     /** True if {@link #next} has put off work, and must be called again in a second. */
     boolean isOwed() {
         return lookCadence.isOwed() || pickCadence.isOwed();
+    }
+
+    /** Called by merge threads, also within a long merge. */
+    void lookIfOwed() {
+        if (lookCadence.isOwed()) {
+            look();
+        }
     }
 
     /** Updates {@link #debt}. In a large store that may be {@linkplain #isOwed put off}. */

@@ -131,6 +131,7 @@ final class CompactionRunner {
         @SuppressWarnings("ReferenceEquality") // Comparing all tables would cost as much as the cache saves.
         public boolean getAsBoolean() {
             if (++keys % KEYS == 0) {
+                collector.lookIfOwed();
                 Levels tables = versions.tables();
                 if (tables != known) {
                     known = tables;

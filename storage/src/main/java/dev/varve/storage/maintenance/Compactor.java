@@ -180,7 +180,7 @@ public final class Compactor implements AutoCloseable {
 
     /** Reports that the log was truncated. Segments that a split has left may now be collected, without any flush. */
     public void truncated() {
-        if (turns.isShared()) {
+        if (turns.isShared() || editor.hasUnused()) {
             wake();
         }
     }

@@ -3,7 +3,10 @@ package dev.varve.storage.maintenance;
 import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.manifest.ManifestState;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +30,7 @@ public final class MetadataBudget {
 
     private final long limitBytes;
     private final AtomicLong usedBytes = new AtomicLong();
+    private final Set<Share> shares = ConcurrentHashMap.newKeySet();
 
     public MetadataBudget(long limitBytes) {
         this.limitBytes = limitBytes;
@@ -40,7 +44,11 @@ public final class MetadataBudget {
         return usedBytes.get();
     }
 
+    /** Counts again before it returns true, so that no write is refused for files that are gone. */
     public boolean isExceeded() {
+        if (usedBytes.get() > limitBytes) {
+            shares.forEach(Share::count);
+        }
         return usedBytes.get() > limitBytes;
     }
 
@@ -57,15 +65,29 @@ public final class MetadataBudget {
         return bytes;
     }
 
+    /** Adds a store, which must {@linkplain Share#count count} its files from time to time. */
+    Share add(Supplier<ManifestState> manifest) {
+        Share share = new Share(manifest);
+        shares.add(share);
+        share.count();
+        return share;
+    }
+
     /** The part of one store. */
     final class Share implements AutoCloseable {
 
+        private final Supplier<ManifestState> manifest;
         private @Nullable ManifestState counted;
         private long bytes;
 
+        private Share(Supplier<ManifestState> manifest) {
+            this.manifest = manifest;
+        }
+
         @SuppressWarnings("ReferenceEquality") // Each edit creates a new state.
-        synchronized void count(ManifestState state) {
-            if (state != counted) {
+        synchronized void count() {
+            ManifestState state = manifest.get();
+            if (state != counted && shares.contains(this)) {
                 counted = state;
                 set(bytesOf(state));
             }
@@ -78,6 +100,7 @@ public final class MetadataBudget {
 
         @Override
         public synchronized void close() {
+            shares.remove(this);
             set(0);
         }
     }

@@ -18,8 +18,8 @@ import java.util.Set;
  * Checks the manifest's counters of live bytes against the tables, each of which lists the segments that it points to.
  * A counter that is too low would otherwise delete values.
  *
- * <p>A table whose list is damaged cannot be opened, so no read follows its pointers. Its segments stay because of
- * their counters, and it does not keep other segments from being freed. Thread-safe.
+ * <p>A table whose list is damaged does not keep other segments from being freed, or the disk would fill up. Its own
+ * segments stay because of their counters. Thread-safe.
  */
 final class SegmentAudit {
 

@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -75,6 +76,9 @@ public final class VersionEditor {
 
     /** The deletions that wait for {@link #deleteUnused}. Its monitor is held while one runs. */
     private final Queue<Runnable> unused = new ConcurrentLinkedQueue<>();
+
+    /** True if {@link #deleteUnused} should audit and drop segments. */
+    private final AtomicBoolean auditDue = new AtomicBoolean();
 
     /** The number of deletions that are in {@link #unused}, or will be when their last reader has ended. */
     private final AtomicInteger deferred = new AtomicInteger();
@@ -132,7 +136,7 @@ public final class VersionEditor {
                 versions.flushed(frozen, reader, disposal);
             });
         });
-        releaseAfterChange(false, false);
+        releaseAfterChange(Release.CHEAP);
     }
 
     private static ManifestEdit added(TableInfo table, MergeResult result) {
@@ -150,12 +154,9 @@ public final class VersionEditor {
     }
 
     /** The change has succeeded, whatever happens here. */
-    private void releaseAfterChange(boolean recounts, boolean defers) {
+    private void releaseAfterChange(Release occasion) {
         try {
-            if (recounts) {
-                recount();
-            }
-            release(defers ? Release.AFTER_MERGE : Release.WORTHWHILE);
+            release(occasion);
         } catch (IOException e) {
             logger.warn("segments that are not needed cannot be removed now: {}", e.getMessage());
         }
@@ -242,7 +243,7 @@ public final class VersionEditor {
      */
     public void merged(Set<Long> inputs, int level, MergeResult result) throws IOException {
         List<TableReader> old = readers(inputs);
-        SegmentAudit.Count replaced = audit.count(old);
+        SegmentBytes replaced = pointedTo(old);
         change(result, () -> {
             List<ManifestEdit> edits = new ArrayList<>();
             result.values().forEach(info -> edits.add(new ManifestEdit.ValueSegmentAdded(info)));
@@ -254,7 +255,7 @@ public final class VersionEditor {
             if (level == 0) {
                 edits.addAll(behind(inputs));
             }
-            count(edits, result, replaced.bytes());
+            count(edits, result, replaced);
             List<TableReader> added = result.tables().stream().map(tables).toList();
             added.forEach(table -> table.setLevel(level)); // Before one is opened, and takes memory for its filter.
             append(edits, List.of(), _ -> {
@@ -266,7 +267,23 @@ public final class VersionEditor {
                         () -> old.forEach(this::remove));
             });
         });
-        releaseAfterChange(!replaced.isWhole(), true);
+        releaseAfterChange(Release.AFTER_MERGE);
+    }
+
+    /**
+     * The bytes that some tables point to. If a list is damaged, they are what the other tables leave of the counters.
+     */
+    private SegmentBytes pointedTo(List<TableReader> some) {
+        SegmentAudit.Count own = audit.count(some);
+        if (own.isWhole()) {
+            return own.bytes();
+        }
+        try (Pinned pinned = pin()) {
+            SegmentAudit.Count others = audit.count(pinned.pin().tables().all().stream()
+                    .filter(table -> !some.contains(table))
+                    .toList());
+            return others.isWhole() ? pinned.state().liveBytes().bySegment().minus(others.bytes()) : own.bytes();
+        }
     }
 
     /** Returns an action that leaves a deletion to {@link #deleteUnused}, unless writes wait for the space. */
@@ -285,10 +302,14 @@ public final class VersionEditor {
     /**
      * Deletes the segments that merges have dropped in large numbers, and that nobody reads any more. The end of a pass
      * of collection drops a part of the whole store, whose deletion can take seconds. So it is left to the merge
-     * threads, and not to the last reader, which may be the flusher or an event loop.
+     * threads, and not to the last reader, which may be the flusher or an event loop. The same holds for an audit of
+     * many tables.
      */
     public void deleteUnused() {
         synchronized (unused) {
+            if (auditDue.getAndSet(false)) {
+                releaseAfterChange(Release.ALL);
+            }
             for (Runnable deletion; (deletion = unused.poll()) != null; ) {
                 deferred.decrementAndGet();
                 VersionSet.disposeOf(deletion);
@@ -298,7 +319,7 @@ public final class VersionEditor {
 
     /** True if {@link #deleteUnused} has work. */
     public boolean hasUnused() {
-        return !unused.isEmpty();
+        return !unused.isEmpty() || auditDue.get();
     }
 
     /** True if {@link #deleteUnused} has work, or will have when some reader ends. Nothing signals that end. */
@@ -324,9 +345,9 @@ public final class VersionEditor {
 
     /** The occasions to drop segments. */
     private enum Release {
-        /** Only if the audit is cheap, frees much, or writes wait for the space. */
-        WORTHWHILE,
-        /** The same, and many segments are left to {@link #deleteUnused}. */
+        /** If the audit is cheap, or writes wait for the space. A larger one is left to {@link #deleteUnused}. */
+        CHEAP,
+        /** The same, and the deletion of many segments is left to it too. */
         AFTER_MERGE,
         /** Whatever the audit costs. */
         ALL,
@@ -339,7 +360,7 @@ public final class VersionEditor {
      * the log continues in the next one. In a large store, a few such segments may wait for more.
      */
     public void release() throws IOException {
-        release(Release.WORTHWHILE);
+        release(Release.CHEAP);
     }
 
     /** Like {@link #release()}, but no segment waits. */
@@ -410,7 +431,10 @@ public final class VersionEditor {
         Set<Long> referenced;
         try (pin) {
             List<TableReader> suspects = SegmentAudit.suspects(pin.tables(), names);
-            if (!atAnyCost && suspects.size() > FEW_TABLES && !freesMuch(candidates)) {
+            if (!atAnyCost && suspects.size() > FEW_TABLES && !log.space().diskFull()) {
+                if (freesMuch(candidates)) {
+                    auditDue.set(true);
+                }
                 return Set.of();
             }
             referenced = audit.referenced(suspects, names);
@@ -426,9 +450,7 @@ public final class VersionEditor {
     }
 
     private boolean freesMuch(List<Segment> segments) {
-        return log.space().diskFull()
-                || segments.stream().mapToLong(Segment::end).sum()
-                        >= log.segments().bytes() / AUDIT_DIVISOR;
+        return segments.stream().mapToLong(Segment::end).sum() >= log.segments().bytes() / AUDIT_DIVISOR;
     }
 
     /** Moves the checkpoint to the next segment if only a seal is between. */
