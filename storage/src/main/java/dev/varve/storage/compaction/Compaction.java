@@ -73,6 +73,21 @@ public record Compaction(int level, List<TableInfo> upper, List<TableInfo> lower
         return Stream.concat(upper.stream(), lower.stream());
     }
 
+    /**
+     * The tables that other compactions must leave alone while this one runs. These are its inputs, and the tables that
+     * have arrived between the inputs of a join. The result spans those gaps, so they would overlap it in its level.
+     *
+     * @param levels the current tables, which may be newer than those from which this compaction was chosen
+     */
+    public Stream<TableInfo> held(List<List<TableInfo>> levels) {
+        if (!joins) {
+            return inputs();
+        }
+        List<TableInfo> spanned = CompactionPicker.overlapping(
+                upper.getFirst().smallestKey(), upper.getLast().largestKey(), levels.get(level));
+        return Stream.concat(inputs(), spanned.stream());
+    }
+
     /** Size of all tables that are read, in bytes. */
     public long inputBytes() {
         return sizeBytes(upper) + sizeBytes(lower);

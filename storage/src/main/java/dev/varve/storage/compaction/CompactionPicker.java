@@ -24,8 +24,16 @@ import org.jspecify.annotations.Nullable;
  * become due do not wait. Keys that are written in order never overlap. Their tables are joined once, when they reach a
  * level whose tables are {@value #JOIN_RATIO} times as large.
  *
- * <p>Several merges may run at once. Each avoids the tables of the others. Two merges without a common table write
- * disjoint key ranges, since each includes all tables that it overlaps in its target level.
+ * <p>Several compactions may run at once. Each avoids the tables that the others {@linkplain Compaction#held hold}. So
+ * no table enters a level within the key range that a running compaction writes there:
+ *
+ * <ul>
+ * <li>A merge includes all tables that it overlaps in its target level. Any other table that would enter its range
+ * overlaps one of its inputs.
+ * <li>A join has gaps between its inputs, and a table from the level above may enter a gap. The join holds that table.
+ * <li>A merge of level 0 has gaps too. But it includes the oldest table, and no other table may pass that one.
+ * <li>A move keeps the ranges of its tables, and a rewrite stays within the range of its table.
+ * </ul>
  *
  * <p>Thread-safe.
  */

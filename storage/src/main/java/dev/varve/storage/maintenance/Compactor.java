@@ -99,6 +99,9 @@ public final class Compactor implements AutoCloseable {
     private final Set<Long> busy = new HashSet<>();
 
     /** Guarded by lock. */
+    private final List<Compaction> running = new ArrayList<>();
+
+    /** Guarded by lock. */
     private final DamagedTables damaged;
 
     /** Number of tables that are being rewritten to free space. Guarded by lock. */
@@ -422,6 +425,7 @@ public final class Compactor implements AutoCloseable {
                             next != null && next.isRewriting() ? collector.victims() : Set.of(), collector::isScarce);
                 }
                 if (next != null) {
+                    running.add(next);
                     next.inputs().forEach(table -> busy.add(table.id()));
                     damage = damaged.cause(busy);
                     collecting += next.isRewriting() ? 1 : 0;
@@ -458,41 +462,40 @@ public final class Compactor implements AutoCloseable {
         if (manifest.failure() != null) {
             return null;
         }
-        Levels levels = versions.current().tables();
-        List<List<TableInfo>> tables = levels.infos();
+        List<List<TableInfo>> tables = versions.current().tables().infos();
+        Set<Long> held = held(tables);
         boolean scarce = collector.isScarce();
-        Compaction due = scarce ? collection(levels) : null;
+        Compaction due = scarce ? collection(tables, held) : null;
         if (due == null) {
-            due = picker.pick(tables, held());
+            due = picker.pick(tables, held);
         }
         if (due == null) {
-            due = picker.pickAround(tables, held(), leftAlone());
+            due = picker.pickAround(tables, held, leftAlone());
         }
         if (due == null) {
-            due = versions.passedTombstones().pick(tables, held());
+            due = versions.passedTombstones().pick(tables, held);
         }
         if (due == null && (idleness.isThere() || asked > 0)) {
-            due = picker.pickWhenIdle(tables, held());
+            due = picker.pickWhenIdle(tables, held);
         }
-        return due == null && !scarce ? collection(levels) : due;
+        return due == null && !scarce ? collection(tables, held) : due;
     }
 
     /**
      * The next step of collection. Only one step runs at a time in two cases. If space is scarce, since each step holds
      * old and new files. If a merge is due that waits for its tables, since it would never get all of them.
      */
-    private @Nullable Compaction collection(Levels levels) {
-        boolean alone = collector.isScarce() || picker.isDue(levels.infos());
+    private @Nullable Compaction collection(List<List<TableInfo>> tables, Set<Long> held) {
+        boolean alone = collector.isScarce() || picker.isDue(tables);
         return collecting == 0 || (collecting < THREADS && !alone && turns.allowsSecondStep())
-                ? collector.next(held(), collecting > 0, asked > 0)
+                ? collector.next(held, collecting > 0, asked > 0)
                 : null;
     }
 
     /** True if there will be a merge once nobody has written for a while. */
     private boolean hasIdleMerge() {
-        return !paused
-                && manifest.failure() == null
-                && picker.pickWhenIdle(versions.current().tables().infos(), held()) != null;
+        List<List<TableInfo>> tables = versions.current().tables().infos();
+        return !paused && manifest.failure() == null && picker.pickWhenIdle(tables, held(tables)) != null;
     }
 
     private Set<Long> leftAlone() {
@@ -504,8 +507,10 @@ public final class Compactor implements AutoCloseable {
         }
     }
 
-    private Set<Long> held() {
+    /** Ids of the tables that a compaction which is chosen from the given ones must not use. */
+    private Set<Long> held(List<List<TableInfo>> tables) {
         Set<Long> held = new HashSet<>(busy);
+        running.forEach(compaction -> compaction.held(tables).forEach(table -> held.add(table.id())));
         held.addAll(leftAlone());
         return held;
     }
@@ -601,6 +606,7 @@ public final class Compactor implements AutoCloseable {
     private void ended(Compaction compaction) {
         lock.lock();
         try {
+            running.remove(compaction);
             compaction.inputs().forEach(table -> busy.remove(table.id()));
             collecting -= compaction.isRewriting() ? 1 : 0;
             endedMerges++;

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,6 +74,35 @@ public record Levels(List<List<TableReader>> levels) {
         members.addAll(added);
         members.sort(BY_KEY);
         return new Levels(List.copyOf(changed)).with(level, members);
+    }
+
+    /**
+     * Checks a change before the manifest records it. Lookups miss keys in a level whose tables overlap.
+     *
+     * @param removed ids of the tables that leave their levels
+     * @throws IllegalStateException if an added table would overlap another table in a level below level 0
+     */
+    void requireDisjoint(Set<Long> removed, List<TableInfo> added, int level) {
+        if (level == 0) {
+            return;
+        }
+        Set<Long> addedIds = added.stream().map(TableInfo::id).collect(Collectors.toSet());
+        Stream<TableInfo> kept =
+                levels.get(level).stream().map(TableReader::info).filter(table -> !removed.contains(table.id()));
+        List<TableInfo> members = Stream.concat(kept, added.stream())
+                .sorted(Comparator.comparing(TableInfo::smallestKey, Arrays::compareUnsigned))
+                .toList();
+        for (int i = 1; i < members.size(); i++) {
+            TableInfo before = members.get(i - 1);
+            TableInfo after = members.get(i);
+            int order = Arrays.compareUnsigned(before.largestKey(), after.smallestKey());
+            // The largest key may be the end of a range tombstone, which does not include it.
+            boolean overlap = order > 0 || (order == 0 && before.rangeTombstones() == 0);
+            if (overlap && (addedIds.contains(before.id()) || addedIds.contains(after.id()))) {
+                throw new IllegalStateException(
+                        "tables " + before.id() + " and " + after.id() + " would overlap in level " + level);
+            }
+        }
     }
 
     /** A copy in which one table, or none, replaces some neighbours of level 0. */

@@ -225,6 +225,7 @@ public final class VersionEditor {
         int level = compaction.level() + 1;
         Set<Long> ids = compaction.upper().stream().map(TableInfo::id).collect(Collectors.toSet());
         change(MergeResult.NOTHING, () -> {
+            versions.tables().requireDisjoint(ids, compaction.upper(), level);
             List<TableReader> moved = readers(ids);
             List<ManifestEdit> edits = new ArrayList<>();
             ids.forEach(id -> edits.add(new ManifestEdit.TableMoved(id, level)));
@@ -245,6 +246,7 @@ public final class VersionEditor {
         List<TableReader> old = readers(inputs);
         SegmentBytes replaced = pointedTo(old);
         change(result, () -> {
+            versions.tables().requireDisjoint(inputs, result.tables(), level);
             List<ManifestEdit> edits = new ArrayList<>();
             result.values().forEach(info -> edits.add(new ManifestEdit.ValueSegmentAdded(info)));
             inputs.forEach(id -> edits.add(new ManifestEdit.TableRemoved(id)));

@@ -13,6 +13,7 @@ import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.BloomFilter;
+import dev.varve.storage.index.DeadlineSpan;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
@@ -332,6 +333,33 @@ class LevelsTest {
             walked.append((char) cursor.keyBytes()[1]).append(cursor.revision()).append(' ');
         }
         return walked.toString();
+    }
+
+    @Test
+    void aChangeThatWouldMakeTablesOfALevelOverlapIsRefused() throws IOException {
+        Levels levels = levels();
+        List<TableInfo> spanning = List.of(table("a9", "e9").info());
+        levels.requireDisjoint(Set.of(2L, 3L), spanning, 1);
+        levels.requireDisjoint(Set.of(), spanning, 0);
+        levels.requireDisjoint(Set.of(), spanning, 2);
+        assertThatThrownBy(() -> levels.requireDisjoint(Set.of(2L), spanning, 1))
+                .isInstanceOf(IllegalStateException.class)
+                .hasMessage("tables 6 and 3 would overlap in level 1");
+        List<TableInfo> sharingAKey = List.of(table("e9", "f9").info());
+        assertThatThrownBy(() -> levels.requireDisjoint(Set.of(), sharingAKey, 1))
+                .hasMessage("tables 7 and 1 would overlap in level 1");
+    }
+
+    private static List<TableInfo> removing(String start, String end) {
+        return List.of(new TableInfo(9, 1, 0, 0, 1, key(start), key(end), 9, 9, 0, 0, 0, DeadlineSpan.NONE));
+    }
+
+    @Test
+    void aRangeTombstoneMayEndAtTheFirstKeyOfTheNextTable() throws IOException {
+        Levels levels = levels();
+        levels.requireDisjoint(Set.of(), removing("e", "f"), 1);
+        List<TableInfo> beyond = removing("e", "g");
+        assertThatThrownBy(() -> levels.requireDisjoint(Set.of(), beyond, 1)).isInstanceOf(IllegalStateException.class);
     }
 
     @Test
