@@ -79,14 +79,19 @@ public final class CatchUps {
         this.ticker = ticker;
     }
 
-    /** Called when a node is offered a checkpoint, also again after an interruption. */
-    void begin(String node, long checkpointIndex, long sizeBytes) {
+    /**
+     * Called when a node is offered a checkpoint, also again after an interruption. Returns false if the node has only
+     * repeated its request for a minute, as it does when its disk is full.
+     */
+    boolean begin(String node, long checkpointIndex, long sizeBytes) {
+        long now = ticker.nanos();
         CatchUp known = nodes.get(node);
         if (known == null || known.checkpointIndex != checkpointIndex || known.position != null) {
-            nodes.put(node, new CatchUp(checkpointIndex, sizeBytes));
-        } else {
-            known.offeredNanos = ticker.nanos();
+            known = new CatchUp(checkpointIndex, sizeBytes, known == null ? now : known.awaitedNanos);
+            nodes.put(node, known);
         }
+        known.offeredNanos = now;
+        return known.isAwaited(now);
     }
 
     /** Counts bytes of files that a node was sent. */
@@ -100,7 +105,8 @@ public final class CatchUps {
     /** Called when a follower confirms that it has the log up to an index. */
     public void acknowledged(String member, long index) {
         CatchUp known = nodes.isEmpty() ? null : nodes.get(MessageIds.node(member));
-        if (known == null) {
+        // A member whose next entry is truncated confirms index 0 at each heartbeat, also while it copies.
+        if (known == null || index < known.checkpointIndex) {
             return;
         }
         Position last = known.position;
@@ -158,6 +164,9 @@ public final class CatchUps {
         /** When the node last got a piece or an entry. An offer is no advance: a node without space repeats it. */
         private long advancedNanos = offeredNanos - STALLED_NANOS;
 
+        /** When the node last advanced, or was offered its first checkpoint. */
+        private long awaitedNanos;
+
         /** When the node last gained on the writers, or they could still be slowed further. */
         private long gainedNanos = offeredNanos;
 
@@ -173,12 +182,19 @@ public final class CatchUps {
         private boolean keepsLog;
         private double debt;
 
-        CatchUp(long checkpointIndex, long sizeBytes) {
+        CatchUp(long checkpointIndex, long sizeBytes, long awaitedNanos) {
             this.checkpointIndex = checkpointIndex;
             this.sizeBytes = sizeBytes;
+            this.awaitedNanos = awaitedNanos;
         }
 
-        /** Returns false if the node is given up. */
+        boolean isAwaited(long now) {
+            return now - awaitedNanos < PATIENCE_NANOS;
+        }
+
+        /**
+         * Returns false if the node is forgotten. A node that still asks is remembered, or it would get a new minute.
+         */
         boolean look(long now, long spareBytes) {
             Position at = position;
             seenLastIndex = log.lastIndex();
@@ -186,13 +202,14 @@ public final class CatchUps {
             long spaceBytes = keptBytes + spareBytes;
             long excessBytes = keptBytes - (at == null ? whileCopying(now, spaceBytes) : afterCopy(now, at, keptBytes));
             long excessBytesMax = Math.clamp(spaceBytes / EXCESS_DIVISOR, 1, EXCESS_BYTES_MAX);
-            keepsLog = keptBytes / KEPT_FACTOR_MAX < spareBytes
+            awaitedNanos = advancedNanos == now ? now : awaitedNanos;
+            keepsLog = isAwaited(now)
+                    && keptBytes / KEPT_FACTOR_MAX < spareBytes
                     && log.firstIndex() <= Math.max(checkpointIndex, seenIndex) + 1;
             boolean slows = keepsLog && now - advancedNanos < STALLED_NANOS;
             forgivenBytes = Math.max(forgivenBytes, excessBytes - (slows ? excessBytesMax : 0));
             debt = Math.max(0, (double) (excessBytes - forgivenBytes) / excessBytesMax);
-            return (now - advancedNanos < PATIENCE_NANOS || now - offeredNanos < PATIENCE_NANOS)
-                    && now - gainedNanos < PATIENCE_NANOS;
+            return (isAwaited(now) || now - offeredNanos < PATIENCE_NANOS) && now - gainedNanos < PATIENCE_NANOS;
         }
 
         /** Notes the advance of the copy, and returns the allowance. */

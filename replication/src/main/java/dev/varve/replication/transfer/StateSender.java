@@ -174,9 +174,11 @@ public final class StateSender implements AutoCloseable {
                     "the last checkpoint, at entry " + now.files.contents().index() + ", holds no newer entries");
         }
         now.nodes.putIfAbsent(from, 0L);
-        now.usedNanos = ticker.nanos();
         copies.offered(from, lastIndex == 0);
-        catchUps.begin(from, now.files.contents().index(), now.files.contents().sizeBytes());
+        if (catchUps.begin(
+                from, now.files.contents().index(), now.files.contents().sizeBytes())) {
+            now.usedNanos = ticker.nanos(); // Other nodes must not pin the files, and need a recent checkpoint later.
+        }
         return StateMessages.encode(new Offer(now.id, now.files.contents()));
     }
 
@@ -185,6 +187,7 @@ public final class StateSender implements AutoCloseable {
         active = true;
         HeldFiles files = replica.truncation().sendCheckpoint();
         Held now = new Held(random.nextLong(), files);
+        now.usedNanos = ticker.nanos();
         held = now;
         logger.info(
                 "{}offering the checkpoint at entry {}: {} files with {} bytes",

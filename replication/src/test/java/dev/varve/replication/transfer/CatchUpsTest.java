@@ -31,6 +31,7 @@ class CatchUpsTest {
     private long uncopiedBytes;
     private long position = CHECKPOINT;
     private boolean member;
+    private boolean getsHeartbeats;
     private boolean keepsLog;
     private double largestDebt;
 
@@ -72,6 +73,9 @@ class CatchUpsTest {
         if (uncopiedBytes > 0) {
             uncopiedBytes -= copyRate / 2;
             catchUps.sent("c", (int) (copyRate / 2));
+            if (getsHeartbeats) {
+                catchUps.acknowledged("c:2", 0);
+            }
         } else {
             position = Math.min(lastIndex, position + logRate / 2 / KIB);
             member |= lastIndex - position < 128;
@@ -161,15 +165,29 @@ class CatchUpsTest {
     }
 
     @Test
-    void aNodeThatOnlyRepeatsItsRequestSlowsNobody() {
-        diskBytes = 4 * GIB;
+    void heartbeatsDuringALongCopyDoNotEndIt() {
+        getsHeartbeats = true;
+        offer(10 * GIB);
+        catchUp();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true", "false"})
+    void aNodeThatOnlyRepeatsItsRequestSlowsNobodyAndKeepsTheLogForAMinute(boolean newCheckpoints) {
+        diskBytes = 20 * GIB;
         copyRate = 0;
-        for (int i = 0; i < 140; i++) {
-            offer(GIB);
+        uncopiedBytes = GIB;
+        while (now < 4 * CatchUps.PATIENCE_NANOS) {
+            boolean keepsFiles = catchUps.begin("c", newCheckpoints ? lastIndex : CHECKPOINT, GIB);
+            assertThat(keepsFiles).isEqualTo(now < CatchUps.PATIENCE_NANOS);
             step();
+            assertThat(keepsLog).isEqualTo(now < CatchUps.PATIENCE_NANOS);
         }
         assertThat(largestDebt).isZero();
-        assertThat(keepsLog).isTrue();
+
+        copyRate = 8 * MIB;
+        step();
+        assertThat(keepsLog).as("once the node has space").isTrue();
     }
 
     @Test
