@@ -112,7 +112,10 @@ final class LeaderCalls implements ShardCalls {
         } else if (request instanceof ShardRequest.Lock lock && isThrottled(lock, replica.shard())) {
             replica.requests()
                     .throttle()
-                    .run(ticker.nanos() + THROTTLED_LOCK_NANOS, () -> passForWrite(replica, attempt, request, caller));
+                    .run(
+                            lock.tenant(),
+                            ticker.nanos() + THROTTLED_LOCK_NANOS,
+                            () -> passForWrite(replica, attempt, request, caller));
         } else {
             passForWrite(replica, attempt, request, caller);
         }

@@ -134,7 +134,10 @@ public final class LeaderSequencer {
     public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         RaftProposer first = proposer;
         if (throttle.isEngaged()) {
-            throttle.run(deadlineNanos, () -> decideWith(first, command, deadlineNanos, callback));
+            throttle.run(
+                    command.sender().tenant(),
+                    deadlineNanos,
+                    () -> decideWith(first, command, deadlineNanos, callback));
         } else {
             decideWith(first, command, deadlineNanos, callback);
         }

@@ -2,10 +2,16 @@ package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.WriteSequencer;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.maintenance.WritePacer;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.DoubleSupplier;
 import org.jspecify.annotations.Nullable;
@@ -16,13 +22,14 @@ import org.slf4j.LoggerFactory;
  * Holds back the commands of clients on a leader, while its own store or other replicas are behind. The store's
  * {@link WritePacer} turns the larger debt into a rate.
  *
- * <p>Commands wait <em>before</em> the sequencer, in the order of their arrival. So they hold no key and no place in
- * the log's order, and the node's own writes pass them. A command's size is known only when it is decided. Therefore
- * each write is {@linkplain #charge charged} when it is proposed, and later commands wait for the time that it has
- * taken. No thread waits.
+ * <p>Commands wait <em>before</em> the sequencer, so they hold no key and no place in the log's order, and the node's
+ * own writes pass them. Each tenant has its own queue, and the queues take turns. A command's size is known only when
+ * it is decided. Therefore each write is {@linkplain #charge charged} when it is proposed, and later commands wait for
+ * the time that it has taken. No thread waits.
  *
  * <p>A command waits for at most a second, and for at most half of the time until its deadline. So the throttle makes
- * no write fail. The limits for requests bound the number of waiting commands. Thread-safe.
+ * no write fail. Earlier commands of its tenant then go before it, and other tenants keep waiting. The limits for
+ * requests bound the number of waiting commands. Thread-safe.
  */
 public final class WriteThrottle {
 
@@ -50,9 +57,18 @@ public final class WriteThrottle {
     /** True while a command may have to wait. So writes without debt read neither the clock nor the queue. */
     private volatile boolean engaged;
 
-    /** Invariant: the limits of the commands ascend. */
+    /** The queues, in the order of their turns. Invariant: none is empty, and the limits in each ascend. */
     @GuardedBy("this")
-    private final Deque<Waiting> waiting = new ArrayDeque<>();
+    private final SequencedMap<Tenant, Deque<Waiting>> queues = new LinkedHashMap<>();
+
+    /** The commands of all queues, by their limits. So the first one is also the first of its queue. */
+    @GuardedBy("this")
+    private final SortedSet<Waiting> waiting = new TreeSet<>((one, other) -> one.limitNanos == other.limitNanos
+            ? Long.compare(one.arrival, other.arrival)
+            : Long.signum(one.limitNanos - other.limitNanos));
+
+    @GuardedBy("this")
+    private long arrivals;
 
     /** True while a thread releases commands. New ones then queue, so that they overtake none. */
     @GuardedBy("this")
@@ -70,10 +86,14 @@ public final class WriteThrottle {
     private boolean leads;
 
     private static final class Waiting {
+        private final Tenant tenant;
+        private final long arrival;
         private final Runnable command;
         private long limitNanos;
 
-        Waiting(Runnable command, long limitNanos) {
+        Waiting(Tenant tenant, long arrival, Runnable command, long limitNanos) {
+            this.tenant = tenant;
+            this.arrival = arrival;
             this.command = command;
             this.limitNanos = limitNanos;
         }
@@ -131,13 +151,13 @@ public final class WriteThrottle {
      *
      * @param deadlineNanos when its sender gives up, or {@link WriteSequencer#NO_DEADLINE}
      */
-    public void run(long deadlineNanos, Runnable command) {
-        if (!engaged || !enqueue(deadlineNanos, command)) {
+    public void run(Tenant tenant, long deadlineNanos, Runnable command) {
+        if (!engaged || !enqueue(tenant, deadlineNanos, command)) {
             command.run();
         }
     }
 
-    private synchronized boolean enqueue(long deadlineNanos, Runnable command) {
+    private synchronized boolean enqueue(Tenant tenant, long deadlineNanos, Runnable command) {
         long now = ticker.nanos();
         if (waiting.isEmpty() && !releasing && isPaid(now)) {
             engaged = false;
@@ -145,15 +165,19 @@ public final class WriteThrottle {
         }
         long patience = deadlineNanos == WriteSequencer.NO_DEADLINE ? WAIT_NANOS_MAX : (deadlineNanos - now) / 2;
         long limit = now + Math.min(WAIT_NANOS_MAX, patience);
-        boolean isFirstDue = true;
-        for (Waiting earlier : waiting.reversed()) {
+        boolean isFirstDue = waiting.isEmpty() || limit - waiting.getFirst().limitNanos < 0;
+        Deque<Waiting> queue = queues.computeIfAbsent(tenant, _ -> new ArrayDeque<>(1));
+        for (Waiting earlier : queue.reversed()) {
             if (earlier.limitNanos - limit <= 0) {
-                isFirstDue = false;
                 break;
             }
+            waiting.remove(earlier);
             earlier.limitNanos = limit;
+            waiting.add(earlier);
         }
-        waiting.add(new Waiting(command, limit));
+        Waiting added = new Waiting(tenant, arrivals++, command, limit);
+        queue.add(added);
+        waiting.add(added);
         if (isFirstDue && !releasing) {
             setTimer(now);
         }
@@ -203,14 +227,29 @@ public final class WriteThrottle {
     /** Returns the next command that is due. If there is none, this thread's turn ends. */
     private synchronized @Nullable Runnable next(int released) {
         long now = ticker.nanos();
-        Waiting first = waiting.peek();
-        if (first != null) {
-            if (!leads || (released < TURN_COMMANDS && (isPaid(now) || first.limitNanos - now <= 0))) {
-                return waiting.remove().command;
+        if (!waiting.isEmpty()) {
+            Waiting first = waiting.getFirst();
+            boolean mayRelease = !leads || released < TURN_COMMANDS;
+            if (mayRelease && first.limitNanos - now <= 0) {
+                return take(first.tenant);
+            } else if (mayRelease && isPaid(now)) {
+                return take(queues.sequencedKeySet().getFirst());
             }
             setTimer(now);
         }
         releasing = false;
         return null;
+    }
+
+    /** Removes the first command of a tenant, whose next turn is then the last. */
+    @GuardedBy("this")
+    private Runnable take(Tenant tenant) {
+        Deque<Waiting> queue = Objects.requireNonNull(queues.remove(tenant));
+        Waiting first = queue.remove();
+        waiting.remove(first);
+        if (!queue.isEmpty()) {
+            queues.put(tenant, queue);
+        }
+        return first.command;
     }
 }

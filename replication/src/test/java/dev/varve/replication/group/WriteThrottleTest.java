@@ -4,6 +4,7 @@ import static dev.varve.commands.WriteSequencer.NO_DEADLINE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.maintenance.WritePacer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -21,6 +22,8 @@ class WriteThrottleTest {
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
     private static final long MILLI = TimeUnit.MILLISECONDS.toNanos(1);
     private static final long HUGE_BYTES = 1L << 32;
+    private static final Tenant ALICE = Tenant.user("alice");
+    private static final Tenant BOB = Tenant.user("bob");
 
     private record Timer(long nanos, Runnable task) {}
 
@@ -50,12 +53,12 @@ class WriteThrottleTest {
     }
 
     private void send(String name, long deadlineNanos) {
-        throttle.run(deadlineNanos, () -> ran.add(name));
+        throttle.run(ALICE, deadlineNanos, () -> ran.add(name));
     }
 
     /** Lets each command take all the time that one write can. */
     private void sendHuge(String name, long deadlineNanos) {
-        throttle.run(deadlineNanos, () -> {
+        throttle.run(ALICE, deadlineNanos, () -> {
             ran.add(name);
             throttle.charge(HUGE_BYTES);
         });
@@ -63,7 +66,7 @@ class WriteThrottleTest {
 
     /** A client that sends its next write 20 microseconds after the last one was proposed. */
     private void client(int bytes) {
-        throttle.run(NO_DEADLINE, () -> {
+        throttle.run(ALICE, NO_DEADLINE, () -> {
             writtenBytes += bytes;
             throttle.charge(bytes);
             timers.add(new Timer(now + 20_000, () -> client(bytes)));
@@ -120,10 +123,32 @@ class WriteThrottleTest {
     }
 
     @Test
+    void aShortTimeoutReleasesNoCommandOfAnotherTenant() {
+        replicaDebt = 1;
+        List.of("a", "b", "c").forEach(name -> sendHuge(name, NO_DEADLINE));
+        throttle.run(BOB, 20 * MILLI, () -> ran.add("urgent"));
+        pass(10 * MILLI);
+        assertThat(ran).containsExactly("a", "urgent");
+        pass(SECOND);
+        assertThat(ran).containsExactly("a", "urgent", "b", "c");
+    }
+
+    @Test
+    void tenantsTakeTurns() {
+        replicaDebt = 1;
+        throttle.charge(64 << 10);
+        List.of("a1", "a2", "a3", "a4").forEach(name -> send(name, NO_DEADLINE));
+        List.of("b1", "b2").forEach(name -> throttle.run(BOB, NO_DEADLINE, () -> ran.add(name)));
+        assertThat(ran).isEmpty();
+        pass(SECOND);
+        assertThat(ran).containsExactly("a1", "b1", "a2", "b2", "a3", "a4");
+    }
+
+    @Test
     void aCommandThatArrivesDuringTheReleaseOvertakesNoOther() {
         replicaDebt = 1;
         throttle.charge(HUGE_BYTES);
-        throttle.run(NO_DEADLINE, () -> {
+        throttle.run(ALICE, NO_DEADLINE, () -> {
             send("b", NO_DEADLINE);
             ran.add("a");
         });
@@ -161,7 +186,7 @@ class WriteThrottleTest {
     void aCommandThatThrowsHoldsUpNoOther() {
         replicaDebt = 1;
         throttle.charge(HUGE_BYTES);
-        throttle.run(NO_DEADLINE, () -> {
+        throttle.run(ALICE, NO_DEADLINE, () -> {
             throw new IllegalStateException("planted");
         });
         send("b", NO_DEADLINE);
