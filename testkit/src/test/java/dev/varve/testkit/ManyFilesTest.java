@@ -154,7 +154,7 @@ class ManyFilesTest {
                 assertThatThrownBy(() -> CheckedStore.contents(store, Order.ASCENDING))
                         .isInstanceOf(StoreException.class)
                         .hasMessageContaining("Too many open files");
-                assertThat(store.scrubStatus().found()).isZero();
+                assertThat(store.scrub().found()).isZero();
                 machine.files().faults().heal();
             }
             assertThat(store.get(key(0))).isEqualTo(value(0));

@@ -132,7 +132,27 @@ class ScrubRestartTest {
         assertThat(resume(interruptedAt(4)).damages())
                 .extracting(ScrubStatus.Damage::file)
                 .containsExactly(String.valueOf(segments.get(1).getFileName()));
-        assertThat(read).containsExactlyElementsOf(segments.subList(1, SEGMENTS));
+        assertThat(read).containsExactly(segments.get(1), segments.get(4), segments.get(5));
+    }
+
+    @Test
+    void frequentRestartsNeitherForgetDamageNorStopTheScrub() throws IOException {
+        written.flipBit(segments.get(1), 8 * 1000);
+        SimulatedDisk disk = interruptedAt(3);
+        for (Path stop : List.of(segments.get(1), segments.get(4), segments.get(5))) {
+            SimulatedFileSystem files = new SimulatedFileSystem(disk);
+            CompletableFuture<SimulatedDisk> stopped = new CompletableFuture<>();
+            try (Store store = open(files, call -> {
+                if (call.path().equals(stop)) {
+                    stopped.complete(files.disk().copy());
+                }
+            })) {
+                store.state().scrubber().await(1);
+            }
+            disk = stopped.resultNow();
+        }
+        assertThat(resume(disk).damages()).hasSize(1);
+        assertThat(read).containsExactly(segments.get(1), segments.get(5));
     }
 
     @Test

@@ -9,55 +9,62 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
+import java.util.Arrays;
 
 /**
- * A file beside a store that holds one number. Without the file the number is 0.
+ * A file beside a store that holds one or more numbers. A missing file stands for the single number 0.
  *
  * <pre>
- *   0  u32  magic
- *   4  u32  version: 1
- *   8  u64  the number
- *  16  u32  CRC32C of bytes 0 to 15
+ *   0       u32      magic
+ *   4       u32      version: 1
+ *   8       n * u64  the numbers
+ *   8 + 8n  u32      CRC32C of the bytes before it
  * </pre>
  */
 record NumberFile(String name, int magic) {
 
     private static final int VERSION = 1;
-    private static final int NUMBER = 8;
-    private static final int CHECKSUM = 16;
-    private static final int BYTES = 20;
+    private static final int NUMBERS = 8;
+    private static final int OVERHEAD_BYTES = NUMBERS + Integer.BYTES;
 
-    /** @throws CorruptionException if the file is damaged, or of an unknown version */
+    /** Like {@link #readAll}, for a file with one number. */
     long read(FileSystem files, Path directory) throws IOException {
+        return readAll(files, directory, 1)[0];
+    }
+
+    /** @throws CorruptionException if the file is damaged, has too many numbers, or is of an unknown version */
+    long[] readAll(FileSystem files, Path directory, int countMax) throws IOException {
         Path path = directory.resolve(name);
         if (!files.exists(path)) {
-            return 0;
+            return new long[1];
         }
-        ByteBuffer bytes = ByteBuffer.allocate(BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer bytes =
+                ByteBuffer.allocate(OVERHEAD_BYTES + countMax * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         try (StoreFile file = files.openForRead(path)) {
             file.read(bytes, 0);
         }
-        long number = bytes.getLong(NUMBER);
-        if (bytes.hasRemaining() || !encode(number).equals(bytes.flip())) {
+        long[] numbers = new long[Math.max(1, (bytes.position() - OVERHEAD_BYTES) / Long.BYTES)];
+        Arrays.setAll(numbers, i -> bytes.getLong(NUMBERS + i * Long.BYTES));
+        if (!encode(numbers).equals(bytes.flip())) {
             throw damaged();
         }
-        return number;
+        return numbers;
     }
 
     CorruptionException damaged() {
         return new CorruptionException(name, 0, "its size, version or checksum is wrong");
     }
 
-    /** Replaces the number atomically and durably. After a failure, the directory has the old or the new number. */
-    void write(FileSystem files, Path directory, long number) throws IOException {
+    /** Replaces the numbers atomically and durably. After a failure, the directory has the old or the new ones. */
+    void write(FileSystem files, Path directory, long... numbers) throws IOException {
         Path path = directory.resolve(name);
         Path temporary = temporary(directory);
         deleteIfExists(files, temporary);
-        if (number == 0 && !files.exists(path)) {
+        if (numbers.length == 1 && numbers[0] == 0 && !files.exists(path)) {
             return;
         }
         try (StoreFile file = files.create(temporary)) {
-            file.write(encode(number), 0);
+            file.write(encode(numbers), 0);
             file.sync();
         }
         files.rename(temporary, path);
@@ -80,9 +87,11 @@ record NumberFile(String name, int magic) {
         }
     }
 
-    private ByteBuffer encode(long number) {
-        ByteBuffer bytes = ByteBuffer.allocate(BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        bytes.putInt(magic).putInt(VERSION).putLong(number);
-        return bytes.putInt(Checksum.of(bytes.array(), 0, CHECKSUM)).flip();
+    private ByteBuffer encode(long[] numbers) {
+        ByteBuffer bytes = ByteBuffer.allocate(OVERHEAD_BYTES + numbers.length * Long.BYTES)
+                .order(ByteOrder.LITTLE_ENDIAN);
+        bytes.putInt(magic).putInt(VERSION);
+        Arrays.stream(numbers).forEach(bytes::putLong);
+        return bytes.putInt(Checksum.of(bytes.array(), 0, bytes.position())).flip();
     }
 }

@@ -7,8 +7,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The position of an unfinished scrub: the id up to which all tables and segments were found intact. A position that is
- * lost only makes the scrub read files again, so failures are logged and not thrown. Used by one thread at a time.
+ * Stores the {@linkplain ScrubPosition position} of an unfinished scrub. A position that is lost only makes the scrub
+ * read files again, so failures are logged and not thrown. Used by one thread at a time.
  */
 public final class ScrubFile {
 
@@ -31,20 +31,22 @@ public final class ScrubFile {
         return mayExist;
     }
 
-    /** Returns the position, or 0 if there is none. */
-    public long read() {
+    /** Returns the position, or the start if there is none. */
+    public ScrubPosition read() {
         try {
-            return mayExist ? FILE.read(store.files(), store.path()) : 0;
+            return mayExist
+                    ? new ScrubPosition(FILE.readAll(store.files(), store.path(), 1 + ScrubPosition.SUSPECTS_MAX))
+                    : new ScrubPosition();
         } catch (IOException e) {
             logger.warn("the scrub starts again, since its position cannot be read: {}", IoErrors.describe(e));
-            return 0;
+            return new ScrubPosition();
         }
     }
 
-    public void write(long id) {
+    public void write(ScrubPosition position) {
         mayExist = true;
         try {
-            FILE.write(store.files(), store.path(), id);
+            FILE.write(store.files(), store.path(), position.numbers());
             failed = false;
         } catch (IOException e) {
             if (!failed) {

@@ -19,7 +19,6 @@ import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -188,13 +187,8 @@ public final class TableReader implements Closeable {
     }
 
     private OpenTable read() throws IOException {
-        StoreFile file;
-        try {
-            file = fileCache.adopt(
-                    files.openForRead(path), CorruptionException.reporting(name, () -> files.openForRead(path)));
-        } catch (NoSuchFileException e) {
-            throw CorruptionException.missing(name);
-        }
+        FileCache.Opener opener = CorruptionException.reporting(name, () -> files.openForRead(path));
+        StoreFile file = fileCache.adopt(opener.open(), opener);
         try {
             long size = file.size();
             BlockFile blocks = new BlockFile(

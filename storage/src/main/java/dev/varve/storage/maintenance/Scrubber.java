@@ -1,12 +1,14 @@
 package dev.varve.storage.maintenance;
 
 import dev.varve.storage.files.ScrubFile;
+import dev.varve.storage.files.ScrubPosition;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
+import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Segment;
@@ -26,6 +28,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
+import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,8 +40,8 @@ import org.slf4j.LoggerFactory;
  * thread; thread-safe.
  *
  * <p>A pass over a terabyte takes nine hours. So it reads the files in the order of their ids, and saves its position
- * ({@link ScrubFile}). After a restart it continues at once. The position never passes a damaged file, since the store
- * forgets damage when it is closed.
+ * ({@link ScrubFile}). After a restart it continues at once. It first reads the files again that it has not found
+ * intact, since the store forgets damage when it is closed.
  *
  * <p>The stores of a node take turns, file by file. A requested pass goes first.
  *
@@ -255,8 +258,8 @@ public final class Scrubber implements Closeable {
     }
 
     private void pass() {
-        long afterId = requested ? 0 : position.read(); // A requested pass reads everything.
-        List<Part> parts = partsAfter(afterId);
+        ScrubPosition reached = requested ? new ScrubPosition() : position.read(); // A request reads everything.
+        List<Part> parts = parts(reached::isDue);
         verifyManifest();
         recount();
         for (Part part : others) {
@@ -265,12 +268,10 @@ public final class Scrubber implements Closeable {
             }
         }
         long savedNanos = ticker.nanos();
-        boolean intact = true;
         for (Part part : parts) {
-            intact &= verifyPart(part);
-            afterId = intact ? part.name().id() : afterId;
+            reached.pass(part.name().id(), verifyPart(part));
             if (ticker.nanos() - savedNanos >= SAVE_NANOS) {
-                position.write(afterId);
+                position.write(reached);
                 savedNanos = ticker.nanos();
             }
         }
@@ -285,14 +286,14 @@ public final class Scrubber implements Closeable {
         }
     }
 
-    /** The tables and segments with a higher id, in the order of their ids. */
-    private List<Part> partsAfter(long id) {
+    /** The tables and segments with the chosen ids, in the order of their ids. */
+    private List<Part> parts(LongPredicate chosen) {
         Stream<Part> tables = manifest.state().tables().stream()
                 .map(table -> new Part(new FileName(FileKind.TABLE, table.id()), () -> verifyTable(table.id())));
         Stream<Part> ofSegments =
                 segments.all().stream().map(segment -> new Part(segment.name(), () -> verifySegment(segment)));
         return Stream.concat(tables, ofSegments)
-                .filter(part -> Long.compareUnsigned(part.name().id(), id) > 0)
+                .filter(part -> chosen.test(part.name().id()))
                 .sorted((a, b) -> Long.compareUnsigned(a.name().id(), b.name().id()))
                 .toList();
     }
@@ -326,7 +327,7 @@ public final class Scrubber implements Closeable {
             sound = true;
         } catch (CorruptionException e) {
             damages.met(e);
-        } catch (UnsupportedVersionException e) {
+        } catch (UnsupportedVersionException | IoErrors.NotOpenedException e) {
             logger.warn("cannot verify {}: {}", name, e.getMessage()); // This is no damage.
         } catch (IOException e) {
             damages.met(new CorruptionException(name.toString(), 0, "it cannot be read: " + e.getMessage()));
