@@ -35,6 +35,9 @@ public final class CachedFile implements StoreFile {
     /** An evicted file is not mapped again, since each unmapping stops all threads for a moment. */
     private volatile boolean wasEvicted;
 
+    /** Holds the file's shares of memory while it has no descriptor. */
+    private @Nullable LinuxFile evicted;
+
     private boolean closed;
     private boolean readSeldom;
     private boolean readFrequently;
@@ -91,6 +94,10 @@ public final class CachedFile implements StoreFile {
         StoreFile open = file;
         if (open == null) {
             open = opener.open();
+            if (evicted != null && open instanceof LinuxFile linux) {
+                linux.succeed(evicted);
+                evicted = null;
+            }
             file = open;
             used = false; // Files that are read once must not displace those that are read again.
             cache.add(this);
@@ -148,7 +155,13 @@ public final class CachedFile implements StoreFile {
     void evictAndUnlock() {
         try {
             wasEvicted = true;
-            closeDescriptor();
+            if (file instanceof LinuxFile linux) {
+                file = null;
+                evicted = linux;
+                linux.evict();
+            } else {
+                closeDescriptor();
+            }
         } catch (IOException e) {
             logger.warn("cannot close a file that was not read lately: {}", e.getMessage());
         } finally {
@@ -193,10 +206,15 @@ public final class CachedFile implements StoreFile {
     public boolean readMapped(byte[] target, int from, int length, long position) throws IOException {
         StoreFile open = current();
         try {
-            return !wasEvicted
-                    && (open != null
-                            ? open.readMapped(target, from, length, position)
-                            : readMappedAfterOpening(target, from, length, position));
+            if (wasEvicted) {
+                if (open instanceof LinuxFile linux) {
+                    linux.countAsMapped();
+                }
+                return false;
+            }
+            return open != null
+                    ? open.readMapped(target, from, length, position)
+                    : readMappedAfterOpening(target, from, length, position);
         } catch (ClosedChannelException e) {
             return false;
         }
@@ -285,6 +303,9 @@ public final class CachedFile implements StoreFile {
             closed = true;
             pinned = false;
             cache.remove(this);
+            if (evicted != null) {
+                evicted.close();
+            }
             closeDescriptor();
         } finally {
             lock.unlock();

@@ -314,11 +314,31 @@ final class LinuxFile implements StoreFile {
         }
     }
 
+    /** Counts this file among those that are read through mappings, without mapping it. */
+    void countAsMapped() throws IOException {
+        readMapping.count();
+    }
+
+    /** Takes over the shares of memory of an {@linkplain #evict evicted} instance of this file, before any read. */
+    void succeed(LinuxFile evicted) {
+        readMapping.succeed(evicted.readMapping);
+        frequentBytes.set(evicted.frequentBytes.getAndSet(0));
+    }
+
     @Override
     public void close() throws IOException {
-        endLazyWrites();
         readMapping.close();
         fitting.addAndGet(frequentBytes.getAndSet(0));
+        evict();
+    }
+
+    /**
+     * Closes the descriptor and the mappings, but keeps the file's shares of memory until {@link #close}. Otherwise a
+     * store with more files than descriptors would seem to fit in memory.
+     */
+    void evict() throws IOException {
+        endLazyWrites();
+        readMapping.unmap();
         if (uses.getAndUpdate(n -> n >= CLOSED ? n : n + CLOSED) == 0) {
             calls.close(descriptor);
         }

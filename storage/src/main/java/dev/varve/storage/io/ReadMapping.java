@@ -64,11 +64,14 @@ final class ReadMapping {
         if (position + length > mapped.byteSize()) {
             return false;
         }
+        boolean interrupted = Thread.currentThread().isInterrupted();
         try {
             MemorySegment.copy(mapped, ValueLayout.JAVA_BYTE, position, target, from, length);
             return true;
         } catch (IllegalStateException e) {
-            Thread.interrupted(); // The JVM set it when it aborted the copy. It is no interrupt of a user.
+            if (!interrupted) {
+                Thread.interrupted(); // The JVM sets the flag when it aborts a copy.
+            }
             throw new ClosedChannelException();
         }
     }
@@ -78,11 +81,7 @@ final class ReadMapping {
         if (mapped != null) {
             return mapped;
         }
-        if (!counted) {
-            countedBytes = file.size();
-            mappable.addAndGet(-countedBytes);
-            counted = true;
-        }
+        count();
         if (mappable.get() < 0) {
             return MemorySegment.NULL;
         }
@@ -95,6 +94,20 @@ final class ReadMapping {
         }
         bytes = mapped;
         return mapped;
+    }
+
+    /** Subtracts the file's size from the bytes that may be mapped, unless that has been done. */
+    void count() throws IOException {
+        if (counted) {
+            return;
+        }
+        synchronized (this) {
+            if (!counted) {
+                countedBytes = file.size();
+                mappable.addAndGet(-countedBytes);
+                counted = true;
+            }
+        }
     }
 
     private void uncount(long left) {
@@ -116,11 +129,25 @@ final class ReadMapping {
         }
     }
 
-    /** Unmaps the file for good. Stops all threads for a moment. */
+    /** Takes over the count of an {@linkplain #unmap unmapped} predecessor for the same file, before the first read. */
+    synchronized void succeed(ReadMapping evicted) {
+        synchronized (evicted) {
+            counted = evicted.counted;
+            countedBytes = evicted.countedBytes;
+            evicted.countedBytes = 0;
+        }
+    }
+
+    /** Unmaps the file, which then no longer counts. */
     synchronized void close() {
         counted = true;
-        bytes = MemorySegment.NULL;
         uncount(0);
+        unmap();
+    }
+
+    /** Unmaps the file for good. It still counts, since it is still read. Stops all threads for a moment. */
+    synchronized void unmap() {
+        bytes = MemorySegment.NULL;
         if (inUse) { // Closing an arena stops every thread for a moment.
             inUse = false;
             arena.close();

@@ -8,7 +8,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
@@ -17,6 +19,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @NeedsLinuxCalls
 class ReadMappingTest {
@@ -102,6 +106,70 @@ class ReadMappingTest {
                 assertThat(reader.get()).isTrue();
             }
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void closingAFileUnderAReaderKeepsItsInterruptFlag(boolean interrupted) throws Exception {
+        for (int i = 0; i < 30; i++) {
+            StoreFile file = DiskFileSystem.instance().create(directory.resolve("file" + i));
+            file.write(ByteBuffer.allocate(1 << 20), 0);
+            CountDownLatch reading = new CountDownLatch(1);
+            FutureTask<Boolean> reader = new FutureTask<>(() -> {
+                byte[] bytes = new byte[1 << 20];
+                if (interrupted) {
+                    Thread.currentThread().interrupt();
+                }
+                try {
+                    while (file.readMapped(bytes, 0, bytes.length, 0)) {
+                        reading.countDown();
+                    }
+                } catch (ClosedChannelException e) {
+                    // The copy was aborted.
+                } finally {
+                    reading.countDown();
+                }
+                return Thread.interrupted();
+            });
+            Thread.ofPlatform().start(reader);
+            reading.await();
+            file.close();
+            assertThat(reader.get()).isEqualTo(interrupted);
+        }
+    }
+
+    @Test
+    void anEvictedFileCountsOnceUntilItIsClosed() throws IOException {
+        LinuxCalls calls = Objects.requireNonNull(LinuxCalls.instance());
+        AtomicLong mappable = new AtomicLong(1_000);
+        AtomicLong fitting = new AtomicLong(1_000);
+        FileCache cache = new FileCache(1);
+        List<CachedFile> files = new ArrayList<>();
+        for (String name : List.of("a", "b", "c")) {
+            zeroes(calls, name).close();
+            CachedFile file = cache.lazy(
+                    () -> LinuxFile.open(calls, directory.resolve(name), LinuxCalls.O_RDWR, mappable, fitting));
+            files.add(file);
+            file.expectFrequentReads();
+            if (!name.equals("b")) { // That file is evicted before its first mapped read.
+                assertThat(file.readMapped(target, 0, 1, 0)).isTrue();
+            }
+        }
+        assertThat(mappable).hasValue(800);
+        assertThat(fitting).hasValue(700);
+        for (CachedFile file : files) {
+            assertThat(file.size()).isEqualTo(100);
+            assertThat(file.readMapped(target, 0, 1, 0)).as("mapped again").isFalse();
+        }
+        assertThat(mappable).hasValue(700);
+        assertThat(fitting).hasValue(700);
+        files.getFirst().truncate(40);
+        assertThat(mappable).hasValue(760);
+        for (CachedFile file : files) {
+            file.close();
+        }
+        assertThat(mappable).hasValue(1_000);
+        assertThat(fitting).hasValue(1_000);
     }
 
     @Test
