@@ -10,7 +10,6 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
@@ -31,13 +30,18 @@ public final class SegmentSet implements Closeable {
     /** An array takes whole regions of the heap, and a codec may expand a value. */
     private static final int COPY_MARGIN_BYTES = 2 << 20;
 
-    /** Copied when it grows, so that readers need no lock. */
-    private volatile @Nullable Segment[] byNumber = new Segment[16];
+    /** In the order of their numbers. Guarded by this. */
+    private final List<Segment> segments = new ArrayList<>();
+
+    /** Replaced when it grows and when a segment is removed, so that readers need no lock. */
+    private volatile SegmentTable byNumber = new SegmentTable(List.of());
 
     private final Map<Long, Segment> byId = new ConcurrentHashMap<>();
     private final Allocator allocator;
     private final FileCache fileCache;
-    private volatile int size;
+
+    /** Guarded by this. */
+    private int nextNumber;
 
     /** Null after a segment was added or removed. Written under this. */
     private volatile @Nullable LogSegments log;
@@ -101,22 +105,19 @@ public final class SegmentSet implements Closeable {
     }
 
     private synchronized Segment add(FileKind kind, long id, StoreFile file, int capacity) {
-        Segment segment = new Segment(kind, size, id, file, capacity);
-        @Nullable Segment[] array = byNumber;
-        if (size == array.length) {
-            array = Arrays.copyOf(array, 2 * size);
-        }
-        array[size] = segment;
-        byNumber = array;
+        Segment segment = new Segment(kind, nextNumber++, id, file, capacity);
+        SegmentTable table = byNumber.isFull() ? new SegmentTable(segments) : byNumber;
+        table.add(segment);
+        byNumber = table;
+        segments.add(segment);
         byId.put(segment.id(), segment);
-        size++;
         log = null;
         return segment;
     }
 
     /** Returns the segment with this number, as in a {@link LogPosition}. */
     public Segment get(int number) {
-        Segment segment = byNumber[number];
+        Segment segment = byNumber.find(number);
         if (segment == null) {
             throw new IllegalStateException("segment number " + number + " has been removed");
         }
@@ -125,8 +126,7 @@ public final class SegmentSet implements Closeable {
 
     /** Returns the segment with this number, or null if there is none. */
     public @Nullable Segment find(int number) {
-        @Nullable Segment[] array = byNumber;
-        return number >= 0 && number < array.length ? array[number] : null;
+        return byNumber.find(number);
     }
 
     /** Returns the segment with this id, or null if there is none. */
@@ -136,14 +136,7 @@ public final class SegmentSet implements Closeable {
 
     /** Returns all segments, in the order of their numbers. */
     public synchronized List<Segment> all() {
-        List<Segment> all = new ArrayList<>();
-        for (int i = 0; i < size; i++) {
-            Segment segment = byNumber[i];
-            if (segment != null) {
-                all.add(segment);
-            }
-        }
-        return all;
+        return new ArrayList<>(segments);
     }
 
     /** Returns the disk space of all segments. */
@@ -204,9 +197,8 @@ public final class SegmentSet implements Closeable {
 
     /** Removes a segment without closing it. */
     synchronized void remove(Segment segment) {
-        @Nullable Segment[] array = byNumber.clone();
-        array[segment.number()] = null;
-        byNumber = array;
+        segments.removeIf(each -> each.number() == segment.number());
+        byNumber = new SegmentTable(segments);
         byId.remove(segment.id());
         log = null;
     }

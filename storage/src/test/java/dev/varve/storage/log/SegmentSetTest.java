@@ -3,14 +3,17 @@ package dev.varve.storage.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.InterceptedFiles;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,6 +55,26 @@ class SegmentSetTest {
                 .hasMessageContaining("39 has been removed");
         Segment next = segments.add(new SegmentAllocator.Fresh(200, removed.file(), removed.capacity()));
         assertThat(next.number()).isEqualTo(40);
+    }
+
+    @Test
+    void theCostOfARemovalDoesNotGrowWithTheSegmentsOfThePast() {
+        List<Segment> live = new ArrayList<>(segments.all());
+        Segment oldest = live.getFirst();
+        Random random = new Random(1);
+        for (int id = 200; id < 20_000; id++) {
+            live.add(segments.add(new SegmentAllocator.Fresh(id, oldest.file(), oldest.capacity())));
+            Segment removed = live.remove(1 + random.nextInt(live.size() - 1));
+            segments.remove(removed);
+            assertThat(segments.find(removed.number())).isNull();
+        }
+        assertThat(segments.all()).isEqualTo(live);
+        live.forEach(segment -> assertThat(segments.get(segment.number())).isSameAs(segment));
+
+        ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+        segments.remove(oldest);
+        assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(20_000);
     }
 
     @Test
