@@ -151,9 +151,12 @@ public final class TableMerger {
         if (end != null && Arrays.compareUnsigned(key, 0, length, end, 0, end.length) > 0) {
             return false;
         }
+        if (!merge.part().getAsBoolean()) { // It only hides older entries, and need not be decoded.
+            var _ = merge.live().keep(key, length, source.revision(), /* tombstone= */ false);
+            return true;
+        }
         IndexEntry entry = source.entry();
-        boolean kept = merge.live().keep(key, length, entry.revision(), entry.isTombstone())
-                && merge.part().getAsBoolean();
+        boolean kept = merge.live().keep(key, length, entry.revision(), entry.isTombstone());
         RemovedRuns removed = merge.removed();
         if (removed != null) {
             removed.take(key, length, entry, kept, merge.live().isOld(), output);

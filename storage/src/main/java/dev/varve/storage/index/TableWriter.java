@@ -4,6 +4,7 @@ import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
+import dev.varve.storage.format.CompressionBackoff;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.Frames;
@@ -59,9 +60,6 @@ public final class TableWriter {
     private static final int INDEXED_VERSION = 5;
     private static final int ORIGINS_VERSION = 6;
 
-    /** After so many data blocks in a row that did not compress, only every n-th block is tried. */
-    private static final int PLAIN_BLOCKS = 16;
-
     private static final int BUFFER_BYTES = 256 << 10;
 
     private final StoreFile file;
@@ -82,8 +80,7 @@ public final class TableWriter {
 
     private long indexKeyBytes;
 
-    /** Number of data blocks since the last compressed one. */
-    private int plainBlocks;
+    private final CompressionBackoff backoff = new CompressionBackoff();
 
     private long offset;
     private long[] hashes = new long[1024];
@@ -185,9 +182,8 @@ public final class TableWriter {
     private void finishData() throws IOException {
         byte[] lastKey = data.lastKey();
         int plainBytes = data.sizeBytes();
-        boolean tries = plainBlocks < PLAIN_BLOCKS || plainBlocks % PLAIN_BLOCKS == 0;
-        ByteBuffer block = tries ? data.finishCompressed(codec, id, offset) : data.finish(id, offset);
-        plainBlocks = block.remaining() < plainBytes ? 0 : plainBlocks + 1;
+        ByteBuffer block = backoff.tries() ? data.finishCompressed(codec, id, offset) : data.finish(id, offset);
+        backoff.written(block.remaining() < plainBytes);
         blocks.add(new IndexItem(lastKey, writeBlock(block)));
         indexKeyBytes += lastKey.length;
         if (blocks.size() % GROUP_BLOCKS == 0) {

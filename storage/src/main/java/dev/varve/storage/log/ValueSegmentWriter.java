@@ -2,6 +2,7 @@ package dev.varve.storage.log;
 
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.Codec;
+import dev.varve.storage.format.CompressionBackoff;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FrameCursor;
@@ -31,6 +32,7 @@ final class ValueSegmentWriter {
     private ByteBuffer compressed = ByteBuffer.allocate(0);
     private int offset;
     private final ByteBuffer checksum = ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    private final CompressionBackoff backoff = new CompressionBackoff();
     private long frames;
     private long originalBytes;
 
@@ -88,8 +90,9 @@ final class ValueSegmentWriter {
                 + Frames.extraBytes(frame.flags() & ~Frames.CODEC_MASK)
                 + frame.keyLength()
                 + frame.originalLength();
-        int stored =
-                frame.codec() == Frames.NO_CODEC && frame.valueLength() <= compressedBytesMax ? compress(frame) : 0;
+        boolean isPlain = frame.codec() == Frames.NO_CODEC && frame.valueLength() <= compressedBytesMax;
+        int stored = isPlain && (thorough || backoff.tries()) ? compress(frame) : 0;
+        backoff.written(stored > 0 || frame.codec() != Frames.NO_CODEC);
         if (stored > 0) {
             int length = compressed.limit();
             compressed.putInt(0, Checksum.of(compressed, Integer.BYTES, length - Integer.BYTES) ^ salt);

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -118,6 +119,21 @@ class ValueSegmentsTest {
                 .as("of what was logged")
                 .isEqualTo(frame("b", noise).plainChecksum());
         assertThat(read(third, "c").originalValue()).isEmpty();
+    }
+
+    @Test
+    void afterManyValuesThatDoNotCompressOnlySomeAreTriedUntilOneDoes() throws Exception {
+        ValueRunWriter run = values.newRun();
+        for (int i = 0; i < 30; i++) {
+            run.add(frame("k", random(i, 100)));
+        }
+        List<Boolean> compressed = new ArrayList<>();
+        for (int i = 0; i < 4; i++) {
+            compressed.add(run.add(frame("k", new byte[100])).codec() != Frames.NO_CODEC);
+        }
+        run.finish();
+
+        assertThat(compressed).containsExactly(false, false, true, true);
     }
 
     @Test
