@@ -247,7 +247,14 @@ final class PendingCommand implements WriteCallback {
     }
 
     boolean isLateAt(long nanos) {
-        return deadlineNanos != WriteSequencer.NO_DEADLINE && nanos - command.deadlineNanos(deadlineNanos) > 0;
+        return nanosLeftAt(nanos) < 0;
+    }
+
+    /** Returns the time until the deadline, or {@link Long#MAX_VALUE} if there is none. */
+    long nanosLeftAt(long nanos) {
+        return deadlineNanos == WriteSequencer.NO_DEADLINE
+                ? Long.MAX_VALUE
+                : command.deadlineNanos(deadlineNanos) - nanos;
     }
 
     /** Must first be called under the sequencer's lock. */

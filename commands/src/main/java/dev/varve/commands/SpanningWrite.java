@@ -7,6 +7,7 @@ import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.Setback;
 import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.List;
@@ -45,12 +46,19 @@ final class SpanningWrite implements Role {
         DECIDING
     }
 
+    /** The throttles of other shards may delay a write this long in all. It may have waited in its home too. */
+    private static final long THROTTLE_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(500);
+
     private final ShardLeader leader;
     private final ShardSteps steps;
     private final Coordinator coordinator;
     private final PendingCommand pending;
     private final LockMemory limit;
     private final HomeMemory keyMemory;
+
+    /** Until when other shards may throttle the write. At least half of its time remains after that. */
+    private final long throttledNanos;
+
     private int attempts;
     private int lostAttempts;
 
@@ -69,6 +77,9 @@ final class SpanningWrite implements Role {
         this.pending = pending;
         this.limit = steps.memory().node().lockMemory;
         this.keyMemory = new HomeMemory(steps.memory().node().homeKeys, pending.tenant());
+        long now = steps.state().nanos();
+        boolean isOfClient = !pending.tenant().equals(Tenant.SYSTEM);
+        this.throttledNanos = now + (isOfClient ? Math.min(THROTTLE_NANOS_MAX, pending.nanosLeftAt(now) / 2) : 0);
     }
 
     private final class Attempt implements LockSet.Owner {
@@ -134,6 +145,12 @@ final class SpanningWrite implements Role {
         @Override
         public boolean isLate() {
             return pending.ifLate(steps.state()) != null;
+        }
+
+        @Override
+        public int throttleMillis() {
+            return (int) TimeUnit.NANOSECONDS.toMillis(
+                    Math.max(0, throttledNanos - steps.state().nanos()));
         }
 
         @Override

@@ -7,7 +7,6 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.messages.ShardCodec;
@@ -35,9 +34,6 @@ final class LeaderCalls implements ShardCalls {
 
     /** How long a prepare waits for an answer of the root about the level. */
     private static final long LEVEL_NANOS = TimeUnit.SECONDS.toNanos(2);
-
-    /** The deadline of a lock at the throttle, which uses half of it. The write may have waited in its home too. */
-    private static final long THROTTLED_LOCK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final long HAND_OVER_MILLIS = 1000;
     private static final ShardReply NO_LEADER = new ShardReply.Unavailable("no leader is known");
@@ -109,24 +105,15 @@ final class LeaderCalls implements ShardCalls {
         };
         if (attempt == null || attempt.isRead()) {
             pass(replica, request, caller);
-        } else if (request instanceof ShardRequest.Lock lock && isThrottled(lock, replica.shard())) {
+        } else if (request instanceof ShardRequest.Lock lock && lock.throttleMillis() > 0) {
+            // The home knows only its own debt. The throttle uses half of the time until a deadline.
+            long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(2L * lock.throttleMillis());
             replica.requests()
                     .throttle()
-                    .run(
-                            lock.tenant(),
-                            ticker.nanos() + THROTTLED_LOCK_NANOS,
-                            () -> passForWrite(replica, attempt, request, caller));
+                    .run(lock.tenant(), deadlineNanos, () -> passForWrite(replica, attempt, request, caller));
         } else {
             passForWrite(replica, attempt, request, caller);
         }
-    }
-
-    /**
-     * The home of a client's write knows only its own debt. So each other shard throttles the first request for a lock.
-     * A delay of the prepare or the finish would also block readers.
-     */
-    private static boolean isThrottled(ShardRequest.Lock lock, int shard) {
-        return !lock.waits() && lock.attempt().home() != shard && !lock.tenant().equals(Tenant.SYSTEM);
     }
 
     /** A read that is refused starts again, and its rights are then checked against the newer users. */

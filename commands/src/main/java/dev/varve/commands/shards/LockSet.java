@@ -66,6 +66,14 @@ public final class LockSet implements AutoCloseable {
             return null;
         }
 
+        /**
+         * Returns how long a shard that throttles its writers may delay the first request for a lock. A delay of the
+         * prepare or the finish would also block readers.
+         */
+        default int throttleMillis() {
+            return 0;
+        }
+
         /** The attempt is about to wait. It must free its memory, and leave its home if that lies higher. */
         default void beforeWait(boolean leavesHome) {}
 
@@ -227,7 +235,7 @@ public final class LockSet implements AutoCloseable {
         }
         callAll(
                 parts,
-                part -> new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, false),
+                part -> new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, false, owner.throttleMillis()),
                 (part, reply) -> reply instanceof ShardReply.Busy || isLocked(part, part.shown, reply),
                 failed -> {
                     if (failed == null) {
@@ -537,7 +545,7 @@ public final class LockSet implements AutoCloseable {
             }
             part = new Part(shard.id(), key);
             parts.add(part);
-            request = new ShardRequest.Lock(attempt, tenant, keys, List.of(), false);
+            request = new ShardRequest.Lock(attempt, tenant, keys, List.of(), false, owner.throttleMillis());
         }
         ShardReply reply = ask(part.shard, request);
         if (!isLocked(part, List.of(added), reply)) {

@@ -27,9 +27,22 @@ public sealed interface ShardRequest {
      *
      * @param waits whether the lock queues behind others. The reply may then be {@code Waiting}, and the sender repeats
      *     the message to keep its place. Otherwise it may be {@code Busy}
+     * @param throttleMillis how long the shard may delay the request if it throttles its writers
      */
-    record Lock(AttemptId attempt, Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, boolean waits)
-            implements ShardRequest {}
+    record Lock(
+            AttemptId attempt,
+            Tenant tenant,
+            List<byte[]> keys,
+            List<KeyRange> ranges,
+            boolean waits,
+            int throttleMillis)
+            implements ShardRequest {
+
+        /** Creates a request that is not throttled. */
+        public Lock(AttemptId attempt, Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, boolean waits) {
+            this(attempt, tenant, keys, ranges, waits, 0);
+        }
+    }
 
     /**
      * Tries to add keys to a lock, which may have them already. The reply is {@code Locked}, {@code Busy} or

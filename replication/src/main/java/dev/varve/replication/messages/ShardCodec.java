@@ -66,6 +66,9 @@ public final class ShardCodec {
                 out.list(lock.keys(), out::longBytes);
                 out.list(lock.ranges(), out::range);
                 out.flag(lock.waits());
+                if (lock.throttleMillis() != 0) {
+                    out.i32(lock.throttleMillis());
+                }
             }
             case ShardRequest.Extend extend ->
                 lock(attempt(out.u8(EXTEND), extend.attempt()), extend.lock()).list(extend.keys(), out::longBytes);
@@ -132,7 +135,8 @@ public final class ShardCodec {
         int kind = in.u8();
         return switch (kind) {
             case LOCK ->
-                new ShardRequest.Lock(attempt(in), tenant(in), in.list(in::longBytes), in.list(in::range), in.flag());
+                new ShardRequest.Lock(
+                        attempt(in), tenant(in), in.list(in::longBytes), in.list(in::range), in.flag(), in.i32Or(0));
             case EXTEND -> new ShardRequest.Extend(attempt(in), lock(in), in.list(in::longBytes));
             case GET -> new ShardRequest.Get(attempt(in), lock(in), in.flag(), in.longBytes(), in.i32());
             case WALK ->

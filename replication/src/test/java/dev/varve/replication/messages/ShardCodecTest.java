@@ -128,6 +128,17 @@ class ShardCodecTest {
     }
 
     @Test
+    void theLimitForTheThrottleIsAnOptionalLastFieldOfALock() {
+        ShardRequest.Lock plain = new ShardRequest.Lock(ATTEMPT, Tenant.ANONYMOUS, List.of(), List.of(), false);
+        ShardRequest.Lock limited = new ShardRequest.Lock(ATTEMPT, Tenant.ANONYMOUS, List.of(), List.of(), false, 7);
+
+        assertThat(HexFormat.of().formatHex(ShardCodec.encode(limited)))
+                .isEqualTo(HexFormat.of().formatHex(ShardCodec.encode(plain)) + "07000000");
+        assertThat(ShardCodec.decodeRequest(ShardCodec.encode(plain))).isEqualTo(plain);
+        assertThat(ShardCodec.decodeRequest(ShardCodec.encode(limited))).isEqualTo(limited);
+    }
+
+    @Test
     void aPrepareOfAMergeHasTheRetiredDescriptor() {
         Descriptor source = new Descriptor(5, 1, KeyRange.atLeast(new byte[] {'m'}), 4, List.of());
         Descriptor target = new Descriptor(4, 2, new KeyRange(null, new byte[] {'m'}), 0, List.of());
