@@ -166,6 +166,12 @@ public final class LogSpace implements RaftProposer.Admission {
         return leads ? full.forLeader() : full.forAll();
     }
 
+    /** Returns how much more log this store may keep for other nodes. All shards may do so at once. Asks the disk. */
+    public long spareBytes() {
+        var disk = store.state().log().space();
+        return Math.min(disk.part(), disk.room() - disk.leastRoomBytes());
+    }
+
     /** Returns the size of this node's log after an entry. May wait for the disk. */
     public long bytesBehind(long index) {
         Log log = store.state().log();

@@ -285,7 +285,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
 
         @Override
         public long spareBytes() {
-            return log.space().room() - log.space().leastRoomBytes();
+            return space.spareBytes();
         }
     }
 

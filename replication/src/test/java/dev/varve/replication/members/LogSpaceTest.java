@@ -77,6 +77,25 @@ class LogSpaceTest {
     }
 
     @Test
+    void theStoresOfADiskShareTheSpaceForKeptLog() {
+        SimulatedFileSystem files = new SimulatedFileSystem();
+        files.setCapacityBytes(1024L * MIB);
+        Environment disk = new Environment(files, Ticker.system(), InstantSource.system(), new Random(1));
+        Path root = Path.of("/shared");
+        NodeResources node = Store.resources(root, store.options(), disk);
+
+        try (Store first = Store.open(root, store.options(), disk, node);
+                Store second = Store.open(root.resolve("shard"), store.options(), disk, node)) {
+            LogSpace.Rooms none = _ -> new LogSpace.Found(0, rooms, 2);
+            long ofFirst = new LogSpace(first, none).spareBytes();
+            long ofSecond = new LogSpace(second, none).spareBytes();
+
+            assertThat(Math.min(ofFirst, ofSecond)).isGreaterThan(400L * MIB);
+            assertThat(ofFirst + ofSecond).isLessThanOrEqualTo(1024L * MIB);
+        }
+    }
+
+    @Test
     void aPutIsTakenWhileAMajorityKeepsTheReserve() {
         look(1000, 20, 0);
         assertThat(space.full(true)).isEmpty();
