@@ -37,7 +37,7 @@ final class CopyChecks {
                 node + " has begun " + worst.copies() + " copies of the files of "
                         + (worst.shard() == 0 ? "" : "shard " + worst.shard() + " on ") + sender
                         + " in a row, because it lacked more log than " + sender + " had kept."
-                        + (copies.size() == 1 ? "" : " That concerns " + copies.size() + " of its replicas."),
+                        + (copies.size() == 1 ? "" : " " + copies.size() + " of its replicas are affected."),
                 "Read the log of " + node + " for restarts, and check its disk with 'iostat -x 1', its processors and"
                         + " its network. If it keeps up otherwise, free disk space on " + sender
                         + ", or raise --log-retention-bytes.");

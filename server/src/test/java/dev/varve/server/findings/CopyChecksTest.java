@@ -34,6 +34,6 @@ class CopyChecksTest {
                                 "n3",
                                 Severity.WARNING,
                                 "n3 has begun 2 copies of the files of shard 7 on n1 in a row, because it lacked more"
-                                        + " log than n1 had kept. That concerns 2 of its replicas."));
+                                        + " log than n1 had kept. 2 of its replicas are affected."));
     }
 }
