@@ -4,6 +4,7 @@ import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockCursor;
 import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.TableFooter;
@@ -12,6 +13,7 @@ import dev.varve.storage.index.BloomFilter;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.RangeTombstoneBlock;
 import dev.varve.storage.index.RangeTombstones;
+import dev.varve.storage.index.SegmentNames;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
@@ -100,6 +102,7 @@ final class TableScan {
     private final TableFooter footer;
     private final Map<String, ByteBuffer> metaBlocks = new TreeMap<>();
     private final List<Long> segments = new ArrayList<>();
+    private final SegmentNames names;
     private final RangeTombstones rangeTombstones;
     private final @Nullable BloomFilter filter;
 
@@ -127,6 +130,9 @@ final class TableScan {
         file.read(bytes, Math.max(0, size - TableFooter.BYTES));
         this.footer = TableFooter.decode(bytes.flip(), name, size);
         readMeta();
+        ByteBuffer header = ByteBuffer.allocate(FileHeader.BYTES);
+        file.read(header, 0);
+        this.names = SegmentNames.of(segments.stream().mapToLong(Long::longValue), FileHeader.oldestVersion(header));
         ByteBuffer ranges = metaBlocks.get(TableFooter.RANGE_TOMBSTONES);
         this.rangeTombstones = ranges == null
                 ? RangeTombstones.NONE
@@ -263,24 +269,14 @@ final class TableScan {
             int marks = flags & Frames.MARKS;
             return switch (kind) {
                 case EntryKind.POINTER -> {
-                    int segment = VarInt.getInt(payload, segments.size() - 1);
+                    long segment = names.id(VarInt.get(payload));
                     long offset = VarInt.get(payload);
                     int length = VarInt.getInt(payload, Integer.MAX_VALUE);
                     int checksum = payload.getInt();
                     int codec = flags & Frames.CODEC_MASK;
                     int stored = codec == Frames.NO_CODEC ? length : VarInt.getInt(payload, length);
                     yield new Entry(
-                            key,
-                            kind,
-                            revision,
-                            segments.get(segment),
-                            offset,
-                            length,
-                            checksum,
-                            codec,
-                            stored,
-                            deadline,
-                            marks,
+                            key, kind, revision, segment, offset, length, checksum, codec, stored, deadline, marks,
                             origin);
                 }
                 case EntryKind.INLINE -> {

@@ -22,7 +22,7 @@ import java.nio.ByteBuffer;
  * </pre>
  *
  * <p>Flags have the same bits as in frames. A pointer has the codec of the stored value. Pointers and inline values may
- * have a deadline, marks and an origin. The segment is given by its {@linkplain TableSegments name}. The checksum
+ * have a deadline, marks and an origin. The segment is given by its {@linkplain SegmentNames name}. The checksum
  * is the plain checksum of the frame as it was logged, before any compression.
  */
 final class EntryCodec {

@@ -247,8 +247,8 @@ public final class TableReader implements Closeable {
                             + info.rangeTombstones());
         }
         readFilter(file, filterBlock);
-        filter.charge(
-                (long) Long.BYTES * segments.groups().length + (rangeBlock == null ? 0 : rangeBlock.residentBytes()));
+        filter.charge((long) Long.BYTES * segments.names().groups().length
+                + (rangeBlock == null ? 0 : rangeBlock.residentBytes()));
         return new OpenTable(file, footer, segments, rangeBlock, revisions, deadlineTree);
     }
 

@@ -14,29 +14,17 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.LongToIntFunction;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 
 /**
  * The segments to which a table points: its property {@link TableProperties#SEGMENTS}, and the names by which its
  * entries refer to them.
- *
- * <pre>
- * name := index of the id's group &lt;&lt; group bits | low group bits of the id
- * </pre>
- *
- * <p>A group is all ids that differ only in their low bits. Groups are numbered in the order in which the property
- * first has them. Only the groups stay in memory. From {@linkplain #GROUPS_VERSION version 7} on a table has a few of
- * them, although it may point to half of all segments. In older tables each id is a group of its own.
+ * Only the names stay in memory.
  *
  * @param properties the place of the table's properties
- * @param groups the high bits of the ids of each group
  * @param numbers returns the number of a segment in this process, given its id
  */
-record TableSegments(BlockHandle properties, long[] groups, int groupBits, LongToIntFunction numbers) {
-
-    static final int GROUPS_VERSION = 7;
-
-    /** With these bits, a name takes two bytes in the first four groups, and three in the next 508. */
-    private static final int GROUP_BITS = 12;
+record TableSegments(BlockHandle properties, SegmentNames names, LongToIntFunction numbers) {
 
     /** Segment id and number of bytes. */
     private static final int ITEM_BYTES = 16;
@@ -44,13 +32,10 @@ record TableSegments(BlockHandle properties, long[] groups, int groupBits, LongT
     /** @param version the version of the table's format */
     static TableSegments read(BlockFile file, BlockHandle properties, int version, LongToIntFunction numbers)
             throws IOException {
-        int bits = version >= GROUPS_VERSION ? GROUP_BITS : 0;
         ByteBuffer list = property(file, properties);
-        long[] groups = IntStream.range(0, list.remaining() / ITEM_BYTES)
-                .mapToLong(i -> list.getLong(list.position() + i * ITEM_BYTES) >>> bits)
-                .distinct()
-                .toArray();
-        return new TableSegments(properties, groups, bits, numbers);
+        LongStream ids = IntStream.range(0, list.remaining() / ITEM_BYTES)
+                .mapToLong(i -> list.getLong(list.position() + i * ITEM_BYTES));
+        return new TableSegments(properties, SegmentNames.of(ids, version), numbers);
     }
 
     private static ByteBuffer property(BlockFile file, BlockHandle handle) throws IOException {
@@ -71,11 +56,7 @@ record TableSegments(BlockHandle properties, long[] groups, int groupBits, LongT
      * @throws IllegalArgumentException if the table has no such group
      */
     int number(long name) {
-        long group = name >>> groupBits;
-        if (group < 0 || group >= groups.length) {
-            throw new IllegalArgumentException("an entry names the unknown segment " + name);
-        }
-        return numbers.applyAsInt(groups[(int) group] << groupBits | (name & ((1 << groupBits) - 1)));
+        return numbers.applyAsInt(names.id(name));
     }
 
     /** Reads how many bytes the table points to in each segment. */
@@ -111,7 +92,7 @@ record TableSegments(BlockHandle properties, long[] groups, int groupBits, LongT
         /** @param grouped true if the table may have version 7 */
         Builder(SegmentSet segments, boolean grouped) {
             this.segments = segments;
-            this.groupBits = grouped ? GROUP_BITS : 0;
+            this.groupBits = grouped ? SegmentNames.GROUP_BITS : 0;
         }
 
         /** Counts a frame in the segment with this number, and returns the name of the segment. */

@@ -401,7 +401,7 @@ public final class TableWriter {
     /** The oldest version of the format that can express all entries. */
     private int version() {
         if (segments.hasGroups()) {
-            return TableSegments.GROUPS_VERSION;
+            return SegmentNames.GROUPS_VERSION;
         }
         if ((flags & Frames.ORIGIN) != 0) {
             return ORIGINS_VERSION;

@@ -19,7 +19,7 @@ class EntryCodecTest {
 
     /** Numbers of segments in this process, by their number in the dictionary. */
     private static final TableSegments SEGMENTS =
-            new TableSegments(new BlockHandle(0, 0), new long[] {40, 41}, 0, Math::toIntExact);
+            new TableSegments(new BlockHandle(0, 0), new SegmentNames(new long[] {40, 41}, 0), Math::toIntExact);
 
     private static ByteBuffer encoded(IndexEntry entry, int segment) {
         int value = entry.value() == null ? 0 : entry.value().length;
