@@ -14,6 +14,7 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -103,12 +104,47 @@ class LostDirectoryTest {
     /** The command {@code cp} truncates and fills the files that exist, so they keep their inodes. */
     @Test
     void aCopyOverTheLockFileEndsTheWrites() throws IOException {
-        Files.setLastModifiedTime(data.resolve("LOCK"), FileTime.fromMillis(0)); // The clock of files is coarse.
         try (Store store = Store.open(data, SMALL)) {
             store.put(key(1), VALUE);
             Files.write(data.resolve("LOCK"), Files.readAllBytes(copy.resolve("LOCK")));
             assertRefuses(store);
         }
+    }
+
+    /** {@code cp -a} also sets the time that the file had when the copy was made. */
+    @Test
+    void aCopyThatKeepsTheTimesOfAnEarlierStartEndsTheWrites() throws IOException {
+        FileTime earlier = FileTime.fromMillis(0);
+        Files.setLastModifiedTime(data.resolve("LOCK"), earlier);
+        try (Store store = Store.open(data, SMALL)) {
+            Files.write(data.resolve("LOCK"), new byte[0]);
+            Files.setLastModifiedTime(data.resolve("LOCK"), earlier);
+            assertRefuses(store);
+        }
+    }
+
+    @Test
+    void ordinaryUsesOfTheLockFileDoNotEndTheWrites() throws IOException {
+        Path lock = data.resolve("LOCK");
+        try (Store store = Store.open(data, SMALL)) {
+            Files.setPosixFilePermissions(lock, PosixFilePermissions.fromString("rw-rw----"));
+            Files.setOwner(lock, Files.getOwner(lock));
+            Files.copy(lock, root.resolve("saved"));
+            Files.createLink(root.resolve("linked"), lock);
+            // A backup tool that restores the time of access sets both times, perhaps in whole seconds.
+            long seconds = Files.getLastModifiedTime(lock).toInstant().getEpochSecond();
+            Files.setLastModifiedTime(lock, FileTime.fromMillis(seconds * 1000));
+            assertThatThrownBy(() -> Store.open(data, SMALL)).isInstanceOf(StoreException.class);
+            store.put(key(1), VALUE);
+        }
+        assertHasKeys(data, 2);
+    }
+
+    @Test
+    void aReaderLeavesTheTimeOfTheLockFile() throws IOException {
+        Path lock = Files.setLastModifiedTime(data.resolve("LOCK"), FileTime.fromMillis(0));
+        Environment.system().files().lockToRead(lock).close();
+        assertThat(Files.getLastModifiedTime(lock).toMillis()).isZero();
     }
 
     @ParameterizedTest

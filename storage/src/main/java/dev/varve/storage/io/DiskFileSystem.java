@@ -35,6 +35,9 @@ public final class DiskFileSystem implements FileSystem {
     /** Keys of the files that this process has locked. Guarded by itself. */
     private static final Set<Object> LOCKED = new HashSet<>();
 
+    /** The time that this process gives its lock files; 0 before the first lock. Guarded by {@link #LOCKED}. */
+    private static long lockMillis;
+
     private final @Nullable LinuxCalls calls;
 
     /** @param calls the system calls for files, or null to use channels */
@@ -253,8 +256,26 @@ public final class DiskFileSystem implements FileSystem {
         return Files.getFileStore(directory).type();
     }
 
+    /** Also sets the time of the file, so that a copy from an earlier process has another {@link #identity}. */
     @Override
     public AutoCloseable lock(Path file) throws IOException {
+        Closeable lock = lockUnchanged(file);
+        // Unlike Files, File opens no descriptor, whose closing could release the lock. Only the owner succeeds.
+        var _ = file.toFile().setLastModified(lockMillis());
+        return lock;
+    }
+
+    /** The time is constant, because a node locks its root again. Whole seconds survive tools that restore times. */
+    private static long lockMillis() {
+        synchronized (LOCKED) {
+            if (lockMillis == 0) {
+                lockMillis = Environment.system().wallClock().instant().getEpochSecond() * 1000;
+            }
+            return lockMillis;
+        }
+    }
+
+    private Closeable lockUnchanged(Path file) throws IOException {
         synchronized (LOCKED) {
             try {
                 Files.createFile(file, PrivateFiles.ofFile(file));
@@ -278,7 +299,7 @@ public final class DiskFileSystem implements FileSystem {
             return () -> {};
         }
         if (Files.isWritable(file)) {
-            return FileSystem.super.lockToRead(file);
+            return lockUnchanged(file);
         }
         FileChannel channel = FileChannel.open(file, StandardOpenOption.READ);
         if (channel.tryLock(0, Long.MAX_VALUE, true) == null) {
