@@ -48,6 +48,7 @@ REFUSED: dict[str, Json] = {
     "runAsUser": {"podSecurityContext": {"runAsUser": 0}},
     "fsGroup": {"podSecurityContext": {"fsGroup": "10001"}},
     "restore.claimName must name": {"restore": {"from": "/backup/old"}},
+    "Set only one of": {"restore": {"from": "s3://bucket/varve", "dropUsers": True, "oldUsers": True}},
     "shards/replicas": {"shards": {"replicas": 4}},
     "Raise replicas": {"shards": {"enabled": True, "replicas": 5}},
     "restore.id must be": merged(SHARDS, {"restore": {"from": "s3://bucket/varve"}}),

@@ -58,6 +58,9 @@ spec:
             - --if-empty
             - {{ printf "--to=%s" .Values.restore.to | quote }}
             - --deadlines={{ .Values.restore.deadlines }}
+            {{- if and .Values.restore.dropUsers .Values.restore.oldUsers }}
+            {{- fail "Set only one of restore.dropUsers and restore.oldUsers." }}
+            {{- end }}
             {{- if .Values.restore.dropUsers }}
             - --drop-users
             {{- end }}
