@@ -36,7 +36,7 @@ final class UnknownParameters {
             throw new ProblemException(
                     ErrorCode.UNKNOWN_PARAMETER,
                     name.isEmpty()
-                            ? "The query has an & without a parameter name behind it."
+                            ? "The query has an & without a parameter name after it."
                             : "This route has no query parameter \"" + ParameterText.shown(name) + "\".",
                     list(known) + " " + hint(endpoint, known, name) + " Nothing was changed.");
         }
