@@ -47,6 +47,11 @@ public final class Outage {
                 .withRetryFor(wait.compareTo(SILENT_RETRIES_MAX) < 0 ? wait : SILENT_RETRIES_MAX);
     }
 
+    /** Returns the same patience for other requests. Answers to the requests of this outage do not renew it. */
+    public Outage separate() {
+        return new Outage(wait, ticker, say);
+    }
+
     /** A request was answered: the server is there. */
     public synchronized void answered() {
         if (beganAt != null) {

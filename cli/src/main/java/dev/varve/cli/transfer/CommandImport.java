@@ -19,10 +19,6 @@ import java.io.IOException;
 /** The part of {@code varve import} that applies the commands of Redis: {@code --follow}, and AOF files. */
 final class CommandImport {
 
-    private static final String UNFINISHED = "The move is not finished: the target has the source's keys up to some"
-            + " point, and none of them expires. The same command continues there. With --restart it copies everything"
-            + " again, which also passes a command that Varve can never apply. With --finish it keeps what is there.";
-
     private final Console console;
     private final ConnectionOptions connection;
     private final RespOption resp;
@@ -111,7 +107,10 @@ final class CommandImport {
 
     private void sayWhereItStands(Move move) {
         if (move.isUnfinished()) {
-            display.say(UNFINISHED);
+            display.say("The move is not finished: the target has the source's keys up to some point, and none of them"
+                    + " expires." + (move.isAtImpasse() ? "" : " The same command continues there.")
+                    + " With --restart it copies everything again, which also passes a command that Varve can never apply."
+                    + " With --finish it keeps what is there.");
         }
     }
 }

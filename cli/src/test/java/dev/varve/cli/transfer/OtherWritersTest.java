@@ -3,6 +3,7 @@ package dev.varve.cli.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.Shell;
 import dev.varve.transfer.redis.RedisAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +20,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class OtherWritersTest extends AdviceFixture {
 
     private static final String NAMED = "Another program has changed keys of this move in Varve, such as ";
+
+    private static final String CONTINUES = "The same command continues";
 
     private int respPort() {
         return Objects.requireNonNull(server.respAddress()).getPort();
@@ -45,7 +48,9 @@ class OtherWritersTest extends AdviceFixture {
         call(varve(), program);
         call(redis, source);
         moving.stop();
-        assertThat(moving.ends(ExitCode.FAILED)).contains(NAMED + named, "is not finished");
+        assertThat(moving.ends(ExitCode.FAILED))
+                .contains(NAMED + named, "is not finished")
+                .doesNotContain(CONTINUES);
         assertThat(new Import(as("", redis), "--all-databases").ends(ExitCode.FAILED))
                 .contains(NAMED + named);
         assertThat(call(varve(), read)).isEqualTo(kept);
@@ -128,6 +133,108 @@ class OtherWritersTest extends AdviceFixture {
         assertThat(new Import(as("", redis), "--prefix", "written/").ends(ExitCode.FAILED))
                 .contains(NAMED + "'written/k'.");
         assertThat(call(varve(), "GET written/k")).isEqualTo("mine");
+    }
+
+    /** Leaves a move whose copy has ended at the first request with the text {@code first-bytes}. */
+    private void interruptCopy(RedisAddress redis, String options) throws Exception {
+        try (Tripwire wire = new Tripwire(server.httpAddress().getPort(), "first-bytes", () -> {
+                    throw new Tripwire.Cut();
+                })
+                .repeating()) {
+            fails("import " + as("", redis) + " --follow --wait 1ms --url " + wire.url() + options);
+        }
+        assertThat(said()).contains(CONTINUES);
+    }
+
+    @Test
+    void aStringThatTheCopyHasNotStoredHidesNoWriteOfTheSameLength() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        call(redis, "SET n first-bytes");
+        interruptCopy(redis, "");
+        call(varve(), "SET n other-bytes");
+        assertThat(new Import(as("", redis)).ends(ExitCode.FAILED)).contains(NAMED + "'n'.");
+        assertThat(call(varve(), "GET n")).isEqualTo("other-bytes");
+    }
+
+    @Test
+    void theNextRunWithdrawsTheAnnouncementOfALargeString() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        eval(redis, "redis.call('SET', 'n', string.rep('first-bytes', 30000))");
+        interruptCopy(redis, "");
+        call(redis, "SET n small");
+        Import resumed = new Import(as("", redis)).following();
+        eval(varve(), "redis.call('SET', 'n', string.rep('other-bytes', 30000))");
+        call(redis, "SET n small");
+        resumed.stop();
+        assertThat(resumed.ends(ExitCode.FAILED)).contains(NAMED + "'n'.");
+        assertThat(call(varve(), "STRLEN n")).isEqualTo("330000");
+    }
+
+    @Test
+    @Follows("If no program has written its keys in Varve, add --restart.")
+    void anInterruptedCopyWithoutSignaturesIsRestartedWithTheCheck() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        call(redis, "SET n first-bytes");
+        interruptCopy(redis, " --overwrite"); // Like 0.6.0, it stores no probe.
+        assertThat(new Import(as("", redis)).ends(ExitCode.FAILED))
+                .contains("has not marked its own writes", "add --restart")
+                .doesNotContain(CONTINUES);
+        Import restarted = new Import(as("", redis), "--restart").following();
+        assertThat(call(varve(), "GET n")).isEqualTo("first-bytes");
+        call(varve(), "SET n mine");
+        assertThat(restarted.ends(ExitCode.FAILED)).contains(NAMED + "'n'.");
+    }
+
+    @Test
+    void aMoveAfterARehearsalAndAFlushHasTheCheck() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        call(redis, "SET k theirs");
+        new Import(as("", redis), "--all-databases").following().finish();
+        call(varve(), "FLUSHALL");
+        Import moving = new Import(as("", redis), "--all-databases").following();
+        call(varve(), "SET k mine");
+        assertThat(moving.ends(ExitCode.FAILED)).contains(NAMED + "'k'.");
+    }
+
+    /** The writes come after the last step has listed the keys, and before it sets their deadlines. */
+    @Test
+    void theLastStepKeepsTheValuesAndDeadlinesOfPrograms() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "SET lasting theirs EX 9000", "SET dated theirs EX 9000");
+        try (Tripwire wire = new Tripwire(
+                respPort(),
+                "local from, to, count",
+                () -> send(varve(), "SET lasting mine", "SET dated mine EX 900000"))) {
+            new Import(as("", redis), "--resp", "127.0.0.1:" + wire.port())
+                    .following()
+                    .finish();
+            wire.awaitAction();
+        }
+        assertThat(List.of(call(varve(), "GET lasting"), call(varve(), "GET dated")))
+                .containsOnly("mine");
+        assertThat(call(varve(), "TTL lasting")).isEqualTo("-1");
+        assertThat(Long.parseLong(call(varve(), "TTL dated"))).isGreaterThan(9000);
+    }
+
+    /** The check before each attempt succeeds, because the quota does not cover the probe. */
+    @Test
+    void aFullQuotaEndsTheMoveAfterItsPatience() throws Exception {
+        succeed("quota set full: --max 1MiB");
+        StringBuilder log = new StringBuilder();
+        for (int i = 10; i < 50; i++) {
+            log.append("*3\r\n$3\r\nSET\r\n$7\r\nfull:" + i + "\r\n$100000\r\n" + "x".repeat(100_000) + "\r\n");
+        }
+        Path file = Files.writeString(directory.resolve("log.aof"), log);
+        AtomicInteger attempts = new AtomicInteger();
+        try (Tripwire wire = new Tripwire(respPort(), "MULTI", () -> {
+                    if (attempts.incrementAndGet() == 30) { // Ends a move that would retry for ever.
+                        new Shell().run("quota", "remove", "full:", "--url", url(server));
+                    }
+                })
+                .repeating()) {
+            fails("import " + file + " --wait 100ms --resp 127.0.0.1:" + wire.port());
+        }
+        assertThat(said()).contains("Varve answers: OOM", CONTINUES);
     }
 
     @Test

@@ -127,15 +127,17 @@ public final class Following {
         }
     }
 
-    private static void requireUnchangedTarget(SourceWatch watch, boolean isLastStep) {
+    private void requireUnchangedTarget(SourceWatch watch, boolean isLastStep) {
         requireNoChange(watch.changeOfTarget(isLastStep), isLastStep);
     }
 
-    private static void requireNoChange(@Nullable String change, boolean isLastStep) {
+    private void requireNoChange(@Nullable String change, boolean isLastStep) {
         if (change != null) {
-            throw new TransferException(change + " Stop that program, and copy again with --restart"
-                    + (isLastStep ? " --mirror --yes --replace-live-data" : "")
-                    + ". To keep the data as they are, add --finish.");
+            throw move.impasse(
+                    change + " Stop that program, and copy again with --restart"
+                            + (isLastStep ? " --mirror --yes --replace-live-data" : "")
+                            + ". To keep the data as they are, add --finish.",
+                    null);
         }
     }
 

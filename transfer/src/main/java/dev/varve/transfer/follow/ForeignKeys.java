@@ -19,7 +19,7 @@ final class ForeignKeys {
 
     static final int NAMED_MAX = 20;
 
-    /** An announcement stays open if its write has failed. */
+    /** An announcement stays open until its string comes, or until it is withdrawn. */
     private static final int ANNOUNCED_MAX = 256;
 
     private final List<RangeQuery> ranges;
@@ -53,6 +53,10 @@ final class ForeignKeys {
                 String word = signatures.announced(key, value);
                 if (keys != null) {
                     signed.add(keys);
+                } else if (Signatures.WITHDRAWAL.equals(word)) {
+                    announced.clear();
+                } else if (word != null && word.startsWith(Signatures.WITHDRAWAL)) {
+                    announced.remove(word.substring(Signatures.WITHDRAWAL.length()));
                 } else if (word != null) {
                     announced.addLast(word);
                 }

@@ -113,6 +113,7 @@ public final class Move implements AutoCloseable {
 
     private volatile ToLongFunction<Slots> sourceKeys = _ -> Integer.MAX_VALUE;
     private volatile boolean isUnfinished;
+    private volatile boolean isAtImpasse;
 
     /** Whether the source can be compared with the target before the last step. A file cannot. */
     private volatile boolean comparesStreams;
@@ -178,6 +179,17 @@ public final class Move implements AutoCloseable {
     /** Whether the target has keys of this move, and its last step has not begun. */
     public boolean isUnfinished() {
         return isUnfinished;
+    }
+
+    /** Whether the same command would fail again, so that the move needs a further option. */
+    public boolean isAtImpasse() {
+        return isAtImpasse;
+    }
+
+    /** Returns a failure after which the move {@link #isAtImpasse}. */
+    TransferException impasse(String message, @Nullable Throwable cause) {
+        isAtImpasse = true;
+        return new TransferException(message, cause);
     }
 
     // ---- The beginning ----
@@ -540,7 +552,7 @@ public final class Move implements AutoCloseable {
                             target.client(),
                             deadlines,
                             Journal.none(ticker),
-                            target.outage(),
+                            target.outage().separate(), // An announcement can succeed before each failure.
                             task,
                             new Importer.Options(options.parallel, false, options.overwrites, signer))
                     .run(snapshot, item -> {

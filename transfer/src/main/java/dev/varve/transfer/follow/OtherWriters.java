@@ -33,6 +33,8 @@ import org.jspecify.annotations.Nullable;
 final class OtherWriters implements AutoCloseable {
 
     private static final String PROBE = "probe";
+    private static final String CANNOT_TELL =
+            "The move cannot tell whether it would replace the writes of programs, because ";
 
     /** With shards, revisions are times in microseconds, and so no count of writes. */
     private static final long SHARDED_REVISIONS = 1_000_000_000_000_000L;
@@ -70,7 +72,7 @@ final class OtherWriters implements AutoCloseable {
         this.run = Long.toHexString(move.ticker().nanos()) + "-";
         this.foreign = new ForeignKeys(move.scope().ranges(), move.signatures(), announced);
         this.announced = announced;
-        Watch first = open(target, after);
+        Watch first = open(after);
         this.clean = first.revision();
         start(first);
     }
@@ -80,7 +82,7 @@ final class OtherWriters implements AutoCloseable {
         return new OtherWriters(move, null, List.of());
     }
 
-    /** Watches from where the earlier run of a move has stopped. */
+    /** Watches from where the earlier run of a move has stopped, and withdraws the announcements of that run. */
     static OtherWriters resuming(Move move, Map<String, Position> positions) {
         Entry stored = move.target().request(server -> server.getEntry(probe(move.scope())));
         OtherWriters writers;
@@ -93,14 +95,18 @@ final class OtherWriters implements AutoCloseable {
             }
             writers = new OtherWriters(move, words.get(1), words.subList(2, words.size()));
         }
-        move.onState(() -> move.target().write(writers.addProbe(new WriteBatch())));
+        move.onState(
+                () -> move.target().write(writers.addProbe(move.signatures().withdrawingAll())));
         return writers;
     }
 
     /** Returns the revision of the last write of a run that has kept no probe: one that overwrites, or one of 0.6.0. */
     private static String lastWrite(Move move, Map<String, Position> positions) {
         if (!positions.values().stream().allMatch(Position::isInStream)) {
-            throw cannotTell("the interrupted copy has not marked its own writes", null);
+            throw move.impasse(
+                    CANNOT_TELL
+                            + "the interrupted copy has not marked its own writes. If no program has written its keys in Varve, add --restart.",
+                    null);
         }
         return positions.keySet().stream()
                 .map(key -> move.target().request(server -> server.getEntry(Move.bytes(key))))
@@ -172,10 +178,13 @@ final class OtherWriters implements AutoCloseable {
         String named = pass(revision);
         if (!named.isEmpty()) {
             boolean evicts = !Caches.in(move.scope(), target).quotas().isEmpty();
-            throw new TransferException((evicts ? "A quota that evicts, or another program," : "Another program")
-                    + " has changed keys of this move in Varve, such as " + named + ". The move has stopped, because"
-                    + " it would replace these changes. Add --finish to keep the data of Varve. Only if you can do"
-                    + " without them, add --restart.");
+            throw move.impasse(
+                    (evicts ? "A quota that evicts, or another program," : "Another program")
+                            + " has changed keys of this move in Varve, such as " + named
+                            + ". The move has stopped, because"
+                            + " it would replace these changes. Add --finish to keep the data of Varve. Only if you can do"
+                            + " without them, add --restart.",
+                    null);
         }
     }
 
@@ -206,7 +215,7 @@ final class OtherWriters implements AutoCloseable {
             if (leftNanos <= 0) {
                 return false;
             } else if (watch == null) {
-                start(open(target, clean));
+                start(open(clean));
             }
             try {
                 TimeUnit.NANOSECONDS.timedWait(this, leftNanos);
@@ -234,7 +243,7 @@ final class OtherWriters implements AutoCloseable {
         return "";
     }
 
-    private static RuntimeException explained(RuntimeException failure) {
+    private RuntimeException explained(RuntimeException failure) {
         if (failure instanceof PositionLostException) {
             return cannotTell("the log of Varve no longer has all writes since the last check", failure);
         } else if (failure instanceof RefusedException refusal && refusal.status() == Move.FORBIDDEN) {
@@ -243,16 +252,13 @@ final class OtherWriters implements AutoCloseable {
         return failure;
     }
 
-    private static TransferException cannotTell(String why, @Nullable Throwable cause) {
-        return new TransferException(
-                "The move cannot tell whether it would replace the writes of programs, because " + why
-                        + ". If no program writes its keys in Varve, add --overwrite.",
-                cause);
+    private TransferException cannotTell(String why, Throwable cause) {
+        return move.impasse(CANNOT_TELL + why + ". If no program writes its keys in Varve, add --overwrite.", cause);
     }
 
     // ---- The watch ----
 
-    private static Watch open(Target target, @Nullable String after) {
+    private Watch open(@Nullable String after) {
         try {
             return target.request(server -> server.watchWithSizes(new byte[0], after));
         } catch (RefusedException e) {

@@ -37,7 +37,7 @@ public final class Port implements AutoCloseable {
 
     Port(Opener opener, Outage outage) {
         this.opener = opener;
-        this.outage = outage;
+        this.outage = outage.separate(); // A check by HTTP can succeed before each attempt that fails.
     }
 
     /**

@@ -21,9 +21,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Signs the writes of a move, for {@link OtherWriters}. Each write also stores a key {@code signature-N} beside the
  * positions. Its value has the checksums of the changed keys, because with shards a line of a watch can also have an
- * unrelated write. A single string is announced by an earlier write to {@code signature-next} instead. Thread-safe.
+ * unrelated write. A large string is announced by an earlier write to {@code signature-next} instead. The same key
+ * withdraws announcements. Thread-safe.
  */
 final class Signatures implements Signer {
+
+    /** Precedes the word of an announcement that is withdrawn. Alone, it withdraws all. */
+    static final String WITHDRAWAL = "-";
 
     private static final String NAME = "signature-";
     private static final String NEXT = "next";
@@ -63,7 +67,21 @@ final class Signatures implements Signer {
 
     @Override
     public void announce(byte[] key, long valueBytes) {
-        writer.accept(new WriteBatch().put(Move.bytes(prefix + NEXT), Move.bytes(announcement(key, valueBytes))));
+        writer.accept(saying(announcement(key, valueBytes)));
+    }
+
+    @Override
+    public void withdraw(byte[] key, long valueBytes) {
+        writer.accept(saying(WITHDRAWAL + announcement(key, valueBytes)));
+    }
+
+    /** Returns a batch that withdraws all announcements. */
+    WriteBatch withdrawingAll() {
+        return saying(WITHDRAWAL);
+    }
+
+    private WriteBatch saying(String word) {
+        return new WriteBatch().put(Move.bytes(prefix + NEXT), Move.bytes(word));
     }
 
     /** Returns the word that announces a string. */
@@ -71,7 +89,7 @@ final class Signatures implements Signer {
         return HEX.toHexDigits(checksum(key)) + valueBytes;
     }
 
-    /** Returns the word that a stored entry announces, or null if it is no announcement of this move. */
+    /** Returns the word of a stored announcement or withdrawal of this move, or null for any other entry. */
     @Nullable
     String announced(byte[] key, byte[] value) {
         return isOwn(key) && Arrays.equals(key, Move.bytes(prefix + NEXT)) ? new String(value, ISO_8859_1) : null;

@@ -355,6 +355,7 @@ public final class Importer {
                 break;
             } catch (ConditionFailedException e) {
                 outage.answered();
+                signer.withdraw(item.key(), item.valueBytes());
             } catch (IOException | TransferException e) {
                 refuse(item, "Cannot read " + Keys.show(item.key()) + ": " + Wording.failure(e), null);
                 return;
@@ -404,7 +405,11 @@ public final class Importer {
             } catch (ConditionFailedException e) {
                 outage.answered();
                 String found = e.revision();
-                if (entries.size() == 1 && (found == null || existing.isOwn(first.key(), found))) {
+                boolean isPlainPut = isPlainPut(entries);
+                if (isPlainPut) {
+                    signer.withdraw(first.key(), entries.getFirst().value().length);
+                }
+                if (isPlainPut && (found == null || existing.isOwn(first.key(), found))) {
                     expected = found;
                 } else {
                     compare(entries, mayBeStored ? firstSentAt : -1);
@@ -436,7 +441,7 @@ public final class Importer {
      */
     private String write(List<Ready> entries, @Nullable String expected) {
         boolean ifAbsent = expected == null && !overwrites;
-        if (entries.size() == 1) { // A value of any length, without a copy as JSON.
+        if (isPlainPut(entries)) {
             Ready entry = entries.getFirst();
             signer.announce(entry.item().key(), entry.value().length);
             return client.put(
@@ -460,6 +465,12 @@ public final class Importer {
         }
         List<byte[]> keys = entries.stream().map(entry -> entry.item().key()).toList();
         return client.write(signer.sign(batch, keys)).revision();
+    }
+
+    /** A put takes a value of any length, without a copy as JSON. But only a batch can carry a signature. */
+    private boolean isPlainPut(List<Ready> entries) {
+        return entries.size() == 1
+                && (signer.equals(Signer.NONE) || entries.getFirst().value().length > Flight.BATCH_BYTES_MAX);
     }
 
     /** Corrects the deadlines of entries whose write was slow. Returns the revision that they have then. */

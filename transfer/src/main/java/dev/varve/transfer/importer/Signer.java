@@ -17,6 +17,9 @@ public interface Signer {
 
         @Override
         public void announce(byte[] key, long valueBytes) {}
+
+        @Override
+        public void withdraw(byte[] key, long valueBytes) {}
     };
 
     /** Returns the entry that a write of these keys must also store, or null if it needs none. */
@@ -25,6 +28,9 @@ public interface Signer {
 
     /** Call this before each attempt to store a string by a request that cannot carry a signature. */
     void announce(byte[] key, long valueBytes);
+
+    /** Call this if an announced string was refused. Its announcement would cover the write of another client. */
+    void withdraw(byte[] key, long valueBytes);
 
     /** Adds the signature to a batch that changes these keys. */
     default WriteBatch sign(WriteBatch batch, List<byte[]> keys) {

@@ -47,6 +47,19 @@ class ForeignKeysTest {
     }
 
     @Test
+    void aWithdrawnAnnouncementCoversNothing() {
+        for (String key : List.of("p1", "p2", "p3")) {
+            add(put(STATE + "signature-next", Signatures.announcement(bytes(key), 1)));
+        }
+        add(put(STATE + "signature-next", Signatures.WITHDRAWAL + Signatures.announcement(bytes("p1"), 1)));
+        add(put("p1", "7"), put("p2", "7"));
+        assertThat(foreign.named()).containsExactly("'p1'");
+        add(put(STATE + "signature-next", Signatures.WITHDRAWAL));
+        add(put("p3", "7"));
+        assertThat(foreign.named()).containsExactly("'p1'", "'p3'");
+    }
+
+    @Test
     void otherKeysAndExpiryDoNotCount() {
         add(put("q", ""), new Change.Delete(bytes("p1"), true));
         add(new Change.DeleteRange(bytes("a"), bytes("p")), new Change.DeleteRange(bytes("q"), null));
