@@ -58,20 +58,12 @@ final class CommandImport {
         try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(options.patience()));
                 Move move = new Move(client, port, scope, options, console.ticker(), display)) {
             if (follow.finishes()) {
-                return finish(move);
+                return move.finishAsItIs() ? ExitCode.OK : ExitCode.FAILED;
             }
             console.say("Importing " + source.name() + " into " + connection.url());
             Outage outage = new Outage(options.patience(), console.ticker(), display::say);
             return log == null ? follow(move, new OwnStore(client, connection.url(), outage)) : replay(move, log);
         }
-    }
-
-    private int finish(Move move) {
-        if (move.finishAsItIs()) {
-            return ExitCode.OK;
-        }
-        console.say("Its copy was incomplete, so keys are missing.");
-        return ExitCode.FAILED;
     }
 
     private int replay(Move move, AofFiles log) throws IOException {
@@ -106,7 +98,7 @@ final class CommandImport {
     }
 
     private void sayWhereItStands(Move move) {
-        if (move.isUnfinished()) {
+        if (move.isUnfinished() && !move.isAtConflict()) {
             display.say("The move is not finished: the target has the source's keys up to some point, and none of them"
                     + " expires." + (move.isAtImpasse() ? "" : " The same command continues there.")
                     + " With --restart it copies everything again, which also passes a command that Varve can never apply."

@@ -291,7 +291,7 @@ class ConflictTest extends AdviceFixture {
     }
 
     @Test
-    @Follows("Add --finish to keep the data of Varve. Only if you can do without them, add --restart.")
+    @Follows("stop that program, or switch it back to Redis, and add --restart ... add --finish")
     void aNewCopyOfAnUnfinishedMoveDeletesNoWriteOfAProgram() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY, "repl-backlog-size 16kb");
         send(redis, "MSET a 1 b 1");
@@ -309,7 +309,7 @@ class ConflictTest extends AdviceFixture {
             fails(line);
             assertThat(said()).contains("such as '" + prefix + "a', '" + prefix + "orders'");
             if (advice.equals("--finish")) {
-                works(line.replace("--follow", advice));
+                fails(line.replace("--follow", advice));
             } else {
                 new Import(as("", redis), "--prefix", prefix, advice)
                         .following()

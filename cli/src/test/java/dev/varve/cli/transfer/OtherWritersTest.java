@@ -56,6 +56,65 @@ class OtherWritersTest extends AdviceFixture {
         assertThat(call(varve(), read)).isEqualTo(kept);
     }
 
+    /** Leaves a move that a program has stopped, and two writes of Redis that Varve lacks. */
+    private RedisAddress stopAtConflict() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        call(redis, "SET lease 1 EX 9000");
+        Import moving = new Import(as("", redis)).following();
+        call(varve(), "SET k mine");
+        send(redis, "SET k theirs", "SET late 1");
+        assertThat(moving.ends(ExitCode.FAILED)).contains(NAMED + "'k'.").doesNotContain("can never apply");
+        return redis;
+    }
+
+    @Test
+    @Follows("To list the keys that differ from Redis, use --verify instead of --follow and --finish.")
+    void theLastStepAfterAConflictReportsTheMissingWrites() throws Exception {
+        String line = "import " + as("", stopAtConflict());
+        try (Tripwire wire = new Tripwire(respPort(), "local from, to, count", () -> {
+                    throw new Tripwire.Cut();
+                })
+                .repeating()) {
+            fails(line + " --finish --wait 1ms --resp 127.0.0.1:" + wire.port());
+        }
+        assertThat(said()).contains("The last step is incomplete");
+
+        fails(line + " --follow --finish");
+        assertThat(said()).contains("Set 1 deadline.", "are missing").doesNotContain("The move is finished");
+        assertThat(Long.parseLong(call(varve(), "TTL lease"))).isBetween(1L, 9000L);
+        assertThat(call(varve(), "GET k")).isEqualTo("mine");
+        fails(line + " --verify");
+        assertThat(shell.out()).contains("late");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"--restart", "--overwrite"})
+    void aMoveThatHasPassedItsConflictCanBeFinishedWithoutRedis(String option) throws Exception {
+        RedisAddress redis = stopAtConflict();
+        String line = "import " + as("", redis);
+        Process killed = launch(line + " --follow " + option + " --url " + url(server));
+        awaitOutput(killed, "Following: ");
+        catchUp(redis, "");
+        killed.destroyForcibly().waitFor();
+        works(line + " --finish");
+        assertThat(said()).contains("The move is finished");
+        assertThat(call(varve(), "GET late")).isEqualTo("1");
+    }
+
+    @Test
+    @Follows("--mirror has deleted nothing, because this run has continued an unfinished move. That needs --restart.")
+    void aResumedMirrorSaysWhyItHasDeletedNothing() throws Exception {
+        RedisAddress redis = stopAtConflict();
+        call(varve(), "SET surplus mine");
+        Import resumed = new Import(as("", redis), "--mirror", "--yes", "--replace-live-data").following();
+        resumed.stop();
+        assertThat(resumed.ends(ExitCode.FAILED)).contains("--mirror has deleted nothing");
+        new Import(as("", redis), "--mirror", "--yes", "--replace-live-data", "--restart")
+                .following()
+                .finish();
+        assertThat(stored()).doesNotContainKey("surplus").containsKey("late");
+    }
+
     @Test
     void aWriteThatOvertakesABatchStays() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
@@ -83,7 +142,7 @@ class OtherWritersTest extends AdviceFixture {
         assertThat(said()).contains(NAMED + "'k20500'.");
         assertThat(call(varve(), "GET k20500")).isEqualTo("mine");
 
-        run(ExitCode.OK, "import", "redis://127.0.0.1:" + respPort(), "--finish", "--all-databases");
+        run(ExitCode.FAILED, "import", "redis://127.0.0.1:" + respPort(), "--finish", "--all-databases");
         try (Tripwire wire = new Tripwire(respPort(), "k16500", () -> call(varve(), "SET elsewhere 1"))) {
             run(ExitCode.OK, "import", file.toString(), "--resp", "127.0.0.1:" + wire.port(), "--prefix", "p/");
         }

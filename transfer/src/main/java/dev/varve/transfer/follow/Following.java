@@ -133,8 +133,11 @@ public final class Following {
 
     private void requireNoChange(@Nullable String change, boolean isLastStep) {
         if (change != null) {
+            String mirror = move.skipsMirror() && !isLastStep
+                    ? " --mirror has deleted nothing, because this run has continued an unfinished move. That needs --restart."
+                    : "";
             throw move.impasse(
-                    change + " Stop that program, and copy again with --restart"
+                    change + mirror + " Stop that program, and copy again with --restart"
                             + (isLastStep ? " --mirror --yes --replace-live-data" : "")
                             + ". To keep the data as they are, add --finish.",
                     null);

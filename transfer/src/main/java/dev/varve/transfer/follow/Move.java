@@ -85,6 +85,15 @@ public final class Move implements AutoCloseable {
             boolean replacesLiveData,
             Set<Loss.Kind> leftOut) {}
 
+    /** What the target is known to lack after the last step. */
+    private enum Gap {
+        NONE,
+        /** The copy was incomplete. */
+        KEYS,
+        /** The move had stopped at the write of a program. */
+        WRITES
+    }
+
     private final Target target;
     private final Scope scope;
     private final Options options;
@@ -114,6 +123,7 @@ public final class Move implements AutoCloseable {
     private volatile ToLongFunction<Slots> sourceKeys = _ -> Integer.MAX_VALUE;
     private volatile boolean isUnfinished;
     private volatile boolean isAtImpasse;
+    private volatile boolean isAtConflict;
 
     /** Whether the source can be compared with the target before the last step. A file cannot. */
     private volatile boolean comparesStreams;
@@ -192,6 +202,17 @@ public final class Move implements AutoCloseable {
         return new TransferException(message, cause);
     }
 
+    /** Whether the move has stopped at the write of a program. That failure says where the move stands. */
+    public boolean isAtConflict() {
+        return isAtConflict;
+    }
+
+    /** Returns a failure after which the move {@link #isAtConflict}. */
+    TransferException conflict(String message) {
+        isAtConflict = true;
+        return impasse(message, null);
+    }
+
     // ---- The beginning ----
 
     /** Begins the move of a source that has no replication ids. */
@@ -260,7 +281,7 @@ public final class Move implements AutoCloseable {
             otherWriters = kept.isEmpty() ? OtherWriters.fromNow(this) : OtherWriters.resuming(this, kept);
             requireNoOtherWriter();
         } else if (!kept.isEmpty()) {
-            onState(() -> target.write(new WriteBatch().delete(OtherWriters.probe(scope))));
+            onState(() -> target.write(OtherWriters.deleteKeys(scope, new WriteBatch())));
         }
     }
 
@@ -382,6 +403,11 @@ public final class Move implements AutoCloseable {
         return resumed.get(stateKey(slots));
     }
 
+    /** Whether the user has asked for a mirror, but this run keeps the keys of an earlier one. */
+    synchronized boolean skipsMirror() {
+        return options.mirrors && !resumed.isEmpty();
+    }
+
     /** Names the source in the positions of this run. */
     synchronized String origin() {
         return origin;
@@ -478,8 +504,10 @@ public final class Move implements AutoCloseable {
             }
         });
         OtherWriters writers = otherWriters;
-        onState(() ->
-                target.write(writers == null ? batch.delete(OtherWriters.probe(scope)) : writers.addProbe(batch)));
+        onState(() -> target.write(
+                writers == null
+                        ? OtherWriters.deleteKeys(scope, batch)
+                        : writers.addProbe(batch.delete(OtherWriters.conflict(scope)))));
         foreign.remove(stateKey(slots));
         uncopied.clear();
         obsolete.clear();
@@ -611,7 +639,7 @@ public final class Move implements AutoCloseable {
         return reached.get(stateKey(slots));
     }
 
-    /** Takes the last step of a move whose source is gone. Returns false if its copy was incomplete. */
+    /** Takes the last step of a move without its source. Returns false if data are known to be missing. */
     public boolean finishAsItIs() {
         Map<String, Position> stored = positions();
         if (stored.isEmpty()) {
@@ -621,8 +649,10 @@ public final class Move implements AutoCloseable {
         }
         boolean isComplete = stored.values().stream().noneMatch(Move::isIncomplete);
         display.say("Varve keeps the data that it has. It lacks any later write of the source.");
-        finish(stored, isComplete ? NO_FINGERPRINT : INCOMPLETE_COPY, () -> {});
-        return isComplete;
+        boolean hasConflict = target.request(server -> server.getEntry(OtherWriters.conflict(scope))) != null;
+        Gap gap = !isComplete ? Gap.KEYS : hasConflict ? Gap.WRITES : Gap.NONE;
+        sayEnd(finish(stored, isComplete ? NO_FINGERPRINT : INCOMPLETE_COPY, () -> {}), gap);
+        return gap == Gap.NONE;
     }
 
     private static boolean isIncomplete(Position at) {
@@ -662,7 +692,7 @@ public final class Move implements AutoCloseable {
             requireNoOtherWriter();
         }
         close();
-        finish(reached, fingerprint, lastCheck);
+        sayEnd(finish(reached, fingerprint, lastCheck), Gap.NONE);
     }
 
     /** Refuses to go on if a quota may have evicted keys of the move. */
@@ -670,8 +700,10 @@ public final class Move implements AutoCloseable {
         Caches.in(scope, target).requireNoEviction();
     }
 
-    /** Sets the deadlines, and replaces the positions by the mark of a finished move. */
-    private void finish(Map<String, Position> stored, long fingerprint, Runnable lastCheck) {
+    /**
+     * Sets the deadlines, and replaces the positions by the mark of a finished move. Returns the number of deadlines.
+     */
+    private long finish(Map<String, Position> stored, long fingerprint, Runnable lastCheck) {
         boolean datesFields = stored.values().stream().anyMatch(Position::datesFields);
         Map<String, Position> marks = new HashMap<>();
         WriteBatch marking = requiring(stored);
@@ -697,9 +729,20 @@ public final class Move implements AutoCloseable {
         target.scan(StoredReplicas.range(scope.mapping()), replica -> ending.delete(replica.key()));
         target.scan(LibraryCopy.range(scope), library -> ending.delete(library.key()));
         target.scan(signatures.range(), signature -> ending.delete(signature.key()));
-        ending.delete(OtherWriters.probe(scope));
-        require(target.writeIf(ending) || positions().isEmpty());
-        display.say("Set " + Wording.count(deadlines, "deadline") + ". The move is finished.");
+        require(target.writeIf(OtherWriters.deleteKeys(scope, ending))
+                || positions().isEmpty());
+        return deadlines;
+    }
+
+    private void sayEnd(long deadlines, Gap gap) {
+        display.say("Set " + Wording.count(deadlines, "deadline") + ". "
+                + switch (gap) {
+                    case NONE -> "The move is finished.";
+                    case KEYS -> "The copy was incomplete, so keys are missing.";
+                    case WRITES ->
+                        "Varve is ready for use, but the move had stopped at a conflict, so all later writes of Redis are"
+                                + " missing. To list the keys that differ from Redis, use --verify instead of --follow and --finish.";
+                });
     }
 
     /** Stops watching the target. */

@@ -28,11 +28,15 @@ import org.jspecify.annotations.Nullable;
  * a program, and the open announcements. So the next run examines the rest of the log.
  *
  * <p>The watch also gets all values that the move writes. While commands wait, and the revisions show that nobody else
- * has written between two probes, it is therefore closed. Thread-safe.
+ * has written between two probes, it is therefore closed.
+ *
+ * <p>A move that stops leaves the key {@code conflict}, which tells {@code --finish} that writes of the source are
+ * missing. Thread-safe.
  */
 final class OtherWriters implements AutoCloseable {
 
     private static final String PROBE = "probe";
+    private static final String CONFLICT = "conflict";
     private static final String CANNOT_TELL =
             "The move cannot tell whether it would replace the writes of programs, because ";
 
@@ -120,8 +124,18 @@ final class OtherWriters implements AutoCloseable {
         return Move.bytes(Move.STATE_PREFIX + scope.identity() + PROBE);
     }
 
+    static byte[] conflict(Scope scope) {
+        return Move.bytes(Move.STATE_PREFIX + scope.identity() + CONFLICT);
+    }
+
+    /** Adds the deletes of the probe and of the mark of a conflict to a batch. */
+    static WriteBatch deleteKeys(Scope scope, WriteBatch batch) {
+        return batch.delete(probe(scope)).delete(conflict(scope));
+    }
+
     static boolean isKey(byte[] key) {
-        return new String(key, ISO_8859_1).endsWith("/" + PROBE);
+        String name = new String(key, ISO_8859_1);
+        return name.endsWith("/" + PROBE) || name.endsWith("/" + CONFLICT);
     }
 
     private static long number(String revision) {
@@ -178,13 +192,15 @@ final class OtherWriters implements AutoCloseable {
         String named = pass(revision);
         if (!named.isEmpty()) {
             boolean evicts = !Caches.in(move.scope(), target).quotas().isEmpty();
-            throw move.impasse(
-                    (evicts ? "A quota that evicts, or another program," : "Another program")
-                            + " has changed keys of this move in Varve, such as " + named
-                            + ". The move has stopped, because"
-                            + " it would replace these changes. Add --finish to keep the data of Varve. Only if you can do"
-                            + " without them, add --restart.",
-                    null);
+            // Without the probe, another import has taken over the move.
+            var _ = target.writeIf(new WriteBatch().ifPresent(probe).put(conflict(move.scope()), Move.bytes(CONFLICT)));
+            throw move.conflict((evicts ? "A quota that evicts, or another program," : "Another program")
+                    + " has changed keys of this move in Varve, such as " + named
+                    + ". The move has stopped, because it would replace these changes. It is not finished, so"
+                    + " its keys do not expire. To copy everything again, stop that program, or switch it back to"
+                    + " Redis, and add --restart. You then lose the changes in Varve. To keep these changes, switch"
+                    + " all programs to Varve, and add --finish. Varve then lacks all writes that Redis has taken"
+                    + " since the move stopped.");
         }
     }
 
