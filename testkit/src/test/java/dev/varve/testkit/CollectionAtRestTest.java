@@ -381,14 +381,14 @@ class CollectionAtRestTest {
     void deadValuesGoAlthoughTheFilesAreBelowTheirBound() {
         noiseBytes = VALUE_BYTES;
         try (Store store = open(files, OPTIONS)) {
-            put(store, 0, 3 * KEYS, Order.SORTED);
-            for (int key = 0; key < 3 * KEYS; key += 4) {
+            put(store, 0, 5 * KEYS, Order.SORTED);
+            for (int key = 0; key < 5 * KEYS; key += 6) {
                 store.delete(key(key), Durability.ACCEPTED);
             }
             store.compact();
             assertThat(store.stats().movedBytes()).isZero();
             rest(store);
-            assertThat(store.stats().fileBytes()).isLessThan(3 * DATA_BYTES * 82 / 100);
+            assertThat(store.stats().fileBytes()).isLessThan(5 * DATA_BYTES * 89 / 100);
         }
     }
 

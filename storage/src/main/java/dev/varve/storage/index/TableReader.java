@@ -40,6 +40,9 @@ public final class TableReader implements Closeable {
     /** Number of entries between two progress reports of a verification. */
     private static final int VERIFY_STEP = 4096;
 
+    /** In a table of fewer blocks, the place of a key within its block matters. Its values may be gigabytes. */
+    private static final int FEW_BLOCKS = 16;
+
     /** The size of one read of a sample. Larger reads would mostly fetch blocks that the sample skips. */
     private static final int SAMPLE_PIECE_BYTES = 16 << 10;
 
@@ -402,12 +405,30 @@ public final class TableReader implements Closeable {
         OpenTable table = load();
         BlockAccess access = cache.access().take();
         try {
-            return access.descend(table, indexKey, indexKey.length, false)
-                    ? (double) access.dataOffset() / info.sizeBytes()
-                    : 1;
+            if (!access.descend(table, indexKey, indexKey.length, false)) {
+                return 1;
+            }
+            BlockHandle block = new BlockHandle(access.dataOffset(), access.dataLength());
+            boolean isLargePart = (long) FEW_BLOCKS * block.length() > info.sizeBytes();
+            return (block.offset() + (isLargePart ? block.length() * place(table, block, indexKey) : 0))
+                    / info.sizeBytes();
         } finally {
             cache.access().giveBack(access);
         }
+    }
+
+    /** The place of a key in a data block, from 0 to 1. */
+    private double place(OpenTable table, BlockHandle handle, byte[] indexKey) throws IOException {
+        BlockCursor block = new BlockCursor(table.blocks().read(handle), name, handle.offset());
+        int entries = 0;
+        int before = 0;
+        for (boolean found = block.first(); found; found = block.next()) {
+            entries++;
+            if (Arrays.compareUnsigned(block.keyBytes(), 0, block.keyLength(), indexKey, 0, indexKey.length) < 0) {
+                before++;
+            }
+        }
+        return (double) before / Math.max(1, entries);
     }
 
     /** Continues a lookup in the next blocks, which may have further versions of the key. */
