@@ -18,6 +18,7 @@ import java.util.SplittableRandom;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /**
  * The bookkeeping of a store grows no faster than its data. The model has as many flushes and tables as a store of
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>It stands for 30 GB. {@code -Dvarve.model.gigabytes=1000} takes 12 GB of disk and over ten minutes.
  */
 @Tag("proof")
+@Isolated // It measures the heap of the process.
 class ScaleModelTest {
 
     private static final int GIGABYTES = Integer.getInteger("varve.model.gigabytes", 30);
@@ -118,13 +120,13 @@ class ScaleModelTest {
 
     @Test
     void tenTimesTheDataTakeTenTimesTheMetadataAndAreCollected() {
-        long emptyHeap;
         try (Store store = Store.open(directory, OPTIONS)) {
             write(store, 10 * FLUSH_KEYS, false);
-            emptyHeap = heapBytes();
+            long emptyHeap = heapBytes();
             Figures tenth = growTo(store, GIGABYTES / 10);
             Figures full = growTo(store, GIGABYTES);
 
+            System.out.printf(Locale.ROOT, "the heap has grown by %d bytes%n", full.heapBytes() - emptyHeap);
             assertThat(full.manifestBytes()).isLessThan(12 * tenth.manifestBytes());
             assertThat(full.heapBytes() - emptyHeap).isLessThan((5L << 20) + GIGABYTES * 45_000L);
             assertThat(full.flusherBytes()).isLessThan(tenth.flusherBytes() * 3 / 2);
@@ -139,7 +141,6 @@ class ScaleModelTest {
                 long number = random.nextLong(keys);
                 assertThat(store.get(key(number))).isEqualTo(value(number));
             }
-            System.out.printf(Locale.ROOT, "collected; the heap has grown by %d bytes%n", heapBytes() - emptyHeap);
         }
     }
 }
