@@ -166,6 +166,7 @@ final class Decider {
         PriorState prior = new PriorState(pending, state, sequencer.slowRuns, memory, slow, quickSteps);
         ShardLeader shard = sequencer.shardLeader();
         prior.foreign = shard == null ? null : shard.foreignKeys(pending, prior);
+        prior.judgeAt(pin.micros(pending));
         Proposer log = pending.role == null ? sequencer.proposer() : pending.role.proposer(sequencer.proposer());
         return new Run(pending, prior, state, requests, log, failedWrites);
     }
@@ -209,6 +210,8 @@ final class Decider {
         pending.use(prior.used());
         if (prior.wantedRange != null) {
             pending.use(prior.wantedRange);
+        } else if (!prior.wantedClaims.isEmpty()) {
+            pending.claim(prior.wantedClaims);
         }
         pending.progress().state = wait == RunBudget.Wait.MEMORY ? Progress.State.AWAITS_MEMORY : Progress.State.OTHER;
         if (pending.role != null && !pending.role.stopped(wait)) {

@@ -7,26 +7,36 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the {@link ExpiryTime} from advancing during one slow run, whose earlier run was dropped because a key expired.
- * Commands that must advance that time wait. Guarded by the sequencer's lock, except for {@link #blocksOthers}.
+ * Keeps the {@link ExpiryTime} from advancing for one command, so that keys which expire all the time cannot starve it.
+ * Other commands that must advance that time wait. The holder of the pin is one of these:
+ *
+ * <ul>
+ * <li>a slow run whose earlier run was dropped because a key expired. A spanning write keeps the pin until its decision;
+ * <li>the lock of a spanning write whose scan has met a deadline, until it is prepared.
+ * </ul>
+ *
+ * <p>Guarded by the sequencer's lock, except for {@link #blocksOthers}.
  */
 final class ExpiryPin {
 
-    /** For so long a run may keep the keys of other users from expiring. */
+    /** For so long a pin may keep the keys of other users from expiring. */
     private static final long PIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final StateReader state;
     private final WaitingCommands waiting;
 
-    /** The slow run that pins the expiry time, or null. */
-    private @Nullable Run pinningRun;
+    /** The command that pins the expiry time, or null. */
+    private @Nullable PendingCommand holder;
+
+    /** The time by which the holder's further runs judge deadlines, or 0 for the present one. */
+    private long judgedMicros;
 
     private long pinnedSinceNanos;
 
-    /** Whether that run blocks a command of another user. Written under the lock. */
+    /** See {@link #blocksOthers}. Written under the lock. */
     private volatile boolean pinBlocksOthers;
 
-    /** The commands that must advance the expiry time, and wait for the end of that run. */
+    /** The commands that must advance the expiry time, and wait for the end of the pin. */
     private final List<PendingCommand> blockedByPin = new ArrayList<>();
 
     ExpiryPin(StateReader state, WaitingCommands waiting) {
@@ -34,37 +44,48 @@ final class ExpiryPin {
         this.waiting = waiting;
     }
 
-    /** Lets a run pin the expiry time, unless another run has pinned it. */
-    void pin(Run run) {
-        if (pinningRun == null) {
-            pinningRun = run;
+    /**
+     * Lets a command pin the expiry time, unless that is pinned already.
+     *
+     * @param micros the time for its further runs, which the log has not passed; or 0
+     */
+    void pin(PendingCommand command, long micros) {
+        if (holder == null) {
+            holder = command;
+            judgedMicros = micros;
             pinnedSinceNanos = state.nanos();
         }
     }
 
+    /** Returns the time by which a new run judges deadlines, or 0 for the present one. */
+    long micros(PendingCommand pending) {
+        return holder != null && holder == pending.owner() ? judgedMicros : 0;
+    }
+
     /** Makes a command wait if the expiry time is pinned. Returns whether the command waits. */
     boolean blocks(PendingCommand pending) {
-        if (pinningRun == null) {
+        if (holder == null || holder == pending.owner()) {
             return false;
         }
         waiting.enqueue(pending);
         blockedByPin.add(pending);
         pending.progress().state = Progress.State.AWAITS_PIN;
         String user = pending.tenant().user();
-        if (!user.equals(pinningRun.pending.tenant().user()) && !user.equals(Tenant.SYSTEM.user())) {
+        boolean mayDeadlock = holder.role != null && pending.role != null; // Each may have the pin of another shard.
+        if (mayDeadlock || (!user.equals(holder.tenant().user()) && !user.equals(Tenant.SYSTEM.user()))) {
             pinBlocksOthers = true;
         }
         return true;
     }
 
-    /** Returns whether the pin blocks a command of another user. Needs no lock. */
+    /** Returns whether the pin blocks a command of another user, or another attempt. Needs no lock. */
     boolean blocksOthers() {
         return pinBlocksOthers;
     }
 
-    /** Ends the pin if this run has it. */
-    void ended(Run run) {
-        if (run == pinningRun) {
+    /** Ends the pin if this command has it. */
+    void ended(PendingCommand command) {
+        if (command == holder) {
             unpin();
         }
     }
@@ -77,7 +98,7 @@ final class ExpiryPin {
     }
 
     private void unpin() {
-        pinningRun = null;
+        holder = null;
         pinBlocksOthers = false;
         for (PendingCommand blocked : blockedByPin) {
             waiting.wake(blocked);

@@ -12,7 +12,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -24,8 +23,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ForeignKeys {
 
-    private static final int AWAITED_MAX = 16;
-
     /** A slice of this size fits the heap of any participant. */
     private static final int WHOLE_BYTES_MAX = 2 << 20;
 
@@ -36,9 +33,6 @@ final class ForeignKeys {
     private final PriorState prior;
     private final @Nullable LockSet locks;
     private final @Nullable RemoteKeys remote;
-
-    /** The first ranges of the home whose prepared rows the run has waited for. Null until it scans. */
-    private @Nullable List<KeyRange> awaited;
 
     ForeignKeys(ShardLeader leader, PriorState prior, @Nullable LockSet locks) {
         this.home = leader.descriptor();
@@ -95,22 +89,11 @@ final class ForeignKeys {
                 .toList();
     }
 
-    /** Walks one of these parts without a lock, when the rows that were prepared at its first scan are finished. */
+    /** Walks one of these parts, which the command holds. */
     StoredCursor scan(KeyRange part, StoredKeys own) {
-        if (!home.has(part)) {
-            return remote().scan(part, () -> prior.hold(prior.readBytes));
-        }
-        List<KeyRange> known = awaited == null ? new ArrayList<>() : awaited;
-        awaited = known;
-        if (!known.contains(part)) {
-            StoreException failure = leader.awaitPrepared(part, prior);
-            if (failure != null) {
-                throw prior.abort(failure);
-            } else if (known.size() < AWAITED_MAX) {
-                known.add(part);
-            }
-        }
-        return own.keys(part, Order.ASCENDING, false);
+        return home.has(part)
+                ? own.keys(part, Order.ASCENDING, false)
+                : remote().scan(part, () -> prior.hold(prior.readBytes));
     }
 
     // ---- Large writes ----

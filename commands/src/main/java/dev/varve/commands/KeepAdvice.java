@@ -33,9 +33,6 @@ final class KeepAdvice {
 
     /** Returns the remedy for a command, whose attempt has these locks. */
     static String of(PendingCommand command, LockSet locks) {
-        if (locks.shards().isEmpty()) { // The command has only scanned other shards.
-            return GENERAL;
-        }
         List<byte[]> keys = new ArrayList<>(command.userKeys());
         keys.addAll(locks.keys());
         keys.add(command.command.homeKey());

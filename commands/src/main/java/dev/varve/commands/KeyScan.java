@@ -13,7 +13,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Visits the committed keys of ranges with the changes of one command. The command owns none of the keys. A scan costs
+ * Visits the committed keys of ranges with the changes of one command. The command holds the ranges. A scan costs
  * only what it passes, however many keys the command has changed. Not thread-safe.
  */
 final class KeyScan {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A read that a participant makes for another node. It is a command of the sequencer, which gives it a thread, memory
- * and the rules of expiry. It names no key, and uses those of its lock. A scan has no lock.
+ * and the rules of expiry. It names no key, and uses those of its lock. Nodes of 0.6.0 scan without a lock.
  *
  * <p>It never waits for memory, since its attempt holds locks. Guarded by the sequencer's lock, but a run owns the
  * reply.
@@ -45,6 +45,9 @@ final class LockedRead implements Operation, Role {
 
     /** Whether the command has failed because the lock is not held any more. */
     private boolean isLost;
+
+    /** Whether the lock takes the {@link ExpiryPin} if the read meets a deadline. A range may have very many. */
+    private boolean pinsTime;
 
     private LockedRead(
             ShardLeader leader,
@@ -146,7 +149,7 @@ final class LockedRead implements Operation, Role {
         new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
     }
 
-    static void scan(ShardLeader leader, ShardRequest.Scan scan, Consumer<ShardReply> caller) {
+    static void scan(ShardLeader leader, @Nullable HeldLock lock, ShardRequest.Scan scan, Consumer<ShardReply> caller) {
         Function<WriteView, ShardReply> reading = view -> {
             view.prior().needThread();
             if (!leader.descriptor().has(scan.range())) { // A later split drops the run.
@@ -156,7 +159,9 @@ final class LockedRead implements Operation, Role {
                 return page(view, keys, false, scan.itemsMax());
             }
         };
-        new LockedRead(leader, null, scan.tenant(), reading, caller).start(null);
+        LockedRead read = new LockedRead(leader, lock, scan.tenant(), reading, caller);
+        read.pinsTime = true;
+        read.start(null);
     }
 
     /** A run may keep only twice the largest write, and that can be small. */
@@ -271,6 +276,9 @@ final class LockedRead implements Operation, Role {
         }
         if (lock != null) {
             lock.earliestLiveMicros = Math.min(lock.earliestLiveMicros, run.prior.earliestLiveMicros);
+            if (pinsTime && lock.earliestLiveMicros != Long.MAX_VALUE) {
+                leader.pinTime(lock, run);
+            }
         }
         return true;
     }

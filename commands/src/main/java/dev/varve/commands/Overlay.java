@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * A waiting command is queued on every key that it names or has used. It <em>owns</em> a key while it is first in that
  * key's queue. A later command that names one of these keys queues after it. All other commands proceed. A range that a
- * command deletes stands for every key in it. Two properties follow:
+ * command deletes or scans stands for every key in it. Two properties follow:
  *
  * <ul>
  * <li><em>Results of reads stay valid.</em> No other command writes an owned key. So what a slow run has read still
@@ -46,7 +46,8 @@ import org.jspecify.annotations.Nullable;
  * So neither its proposal nor its end takes time for each key.
  *
  * <p>The run may also claim a key whose queue begins with a command that waits for the run anyway. That adds no cycle.
- * Otherwise a long script would start again for each client that arrives meanwhile.
+ * Otherwise a long script would start again for each client that arrives meanwhile. For the same reason, any run may
+ * use a key in the range of a command that waits for it.
  *
  * <p>Invariant: a key is in the overlay exactly while it has a pending write or a waiting command. Plain writes
  * are entered key by key only when a run needs the overlay, since most of them end before that.
@@ -61,8 +62,8 @@ final class Overlay {
     /** Pending writes that delete ranges, in the order of their proposals. */
     private final List<PendingCommand> removers = new ArrayList<>();
 
-    /** Waiting commands that delete ranges, in order of arrival. */
-    private final List<PendingCommand> waitingRemovers = new ArrayList<>();
+    /** Waiting commands that have ranges, in order of arrival. */
+    private final List<PendingCommand> withRanges = new ArrayList<>();
 
     /** The commands whose claims have a key, or block a command. */
     private final List<PendingCommand> claimants = new ArrayList<>();
@@ -102,10 +103,10 @@ final class Overlay {
         return true;
     }
 
-    /** Returns whether a command may go ahead of all that are queued on a key, or wait to delete a range with it. */
+    /** Returns whether a command may go ahead of all that are queued on a key, or wait for a range with it. */
     private boolean passes(PendingCommand command, @Nullable ArrayDeque<PendingCommand> queue, HeldKey key) {
-        for (PendingCommand remover : waitingRemovers) {
-            if (contains(remover.ranges, key) && !waitsForClaims(remover, command)) {
+        for (PendingCommand other : withRanges) {
+            if (contains(other.ranges, key) && !waitsForClaims(other, command) && !waitsFor(other, command)) {
                 return false;
             }
         }
@@ -118,13 +119,18 @@ final class Overlay {
         if (claims == null || claims.blocked.contains(waiter)) {
             return claims != null;
         }
-        boolean waits = claimant.blocked.contains(waiter)
-                || waiter.queuedOn.stream().anyMatch(held -> held.queue != null && held.queue.peekFirst() == claimant);
+        boolean waits = waitsFor(waiter, claimant);
         if (waits) {
             enlist(claimant);
             block(waiter, claims);
         }
         return waits;
+    }
+
+    /** Returns whether a command waits for a key or a range that another one owns. */
+    private static boolean waitsFor(PendingCommand waiter, PendingCommand owner) {
+        return owner.blocked.contains(waiter)
+                || waiter.queuedOn.stream().anyMatch(held -> held.queue != null && held.queue.peekFirst() == owner);
     }
 
     private static void block(PendingCommand waiter, KeyClaims claims) {
@@ -206,6 +212,24 @@ final class Overlay {
             }
         }
         return null;
+    }
+
+    /** Returns the latest pending write that changes a key of some ranges, or null. Looks at all keys of the overlay. */
+    @Nullable
+    PendingCommand lastWriteIn(RangeSet ranges) {
+        enterDeferred();
+        PendingCommand last = null;
+        for (HeldKey held : keys.values()) {
+            if (held.writer != null && !held.isRow() && ranges.contains(held.key)) {
+                last = PendingCommand.later(last, held.writer);
+            }
+        }
+        for (PendingCommand remover : removers) {
+            if (remover.deleted.stream().anyMatch(ranges::overlaps)) {
+                last = PendingCommand.later(last, remover);
+            }
+        }
+        return last;
     }
 
     int size() {
@@ -331,35 +355,35 @@ final class Overlay {
                 return true;
             }
         }
-        return !removersAhead(command, named).isEmpty()
+        return !rangesAhead(command, named).isEmpty()
                 || !waitingIn(command.ranges).isEmpty()
                 || !claimantsAhead(command, named).isEmpty();
     }
 
     /**
-     * Returns the keys in the given ranges on which commands wait. Scans all keys of the overlay, because range deletes
-     * are rare.
+     * Returns the keys in the given ranges on which commands wait. Scans all keys of the overlay, because commands with
+     * ranges are rare.
      */
     private List<HeldKey> waitingIn(List<KeyRange> ranges) {
         if (ranges.isEmpty()) {
             return List.of();
         }
-        RangeSet deleted = new RangeSet(ranges);
+        RangeSet union = new RangeSet(ranges);
         return keys.values().stream()
-                .filter(held -> held.queue != null && !held.isRow() && deleted.contains(held.key))
+                .filter(held -> held.queue != null && !held.isRow() && union.contains(held.key))
                 .toList();
     }
 
     /** Returns the waiting commands whose ranges meet a key or a range of this command. */
-    private List<PendingCommand> removersAhead(PendingCommand command, List<HeldKey> named) {
-        if (waitingRemovers.isEmpty()) {
+    private List<PendingCommand> rangesAhead(PendingCommand command, List<HeldKey> named) {
+        if (withRanges.isEmpty()) {
             return List.of();
         }
         List<KeyRange> parts = new ArrayList<>(command.ranges);
         named.stream().filter(key -> !key.isRow()).forEach(key -> parts.add(KeyRange.closed(key.key, key.key)));
         RangeSet touched = new RangeSet(parts);
-        return waitingRemovers.stream()
-                .filter(remover -> remover.ranges.stream().anyMatch(touched::overlaps))
+        return withRanges.stream()
+                .filter(other -> other.ranges.stream().anyMatch(touched::overlaps))
                 .toList();
     }
 
@@ -371,15 +395,15 @@ final class Overlay {
         for (HeldKey held : waitingIn(command.ranges)) {
             enqueue(command, held, queuedOn);
         }
-        for (PendingCommand remover : removersAhead(command, named)) {
-            remover.addBlocked(command);
+        for (PendingCommand other : rangesAhead(command, named)) {
+            other.addBlocked(command);
             command.behind++;
         }
         for (PendingCommand claimant : claimantsAhead(command, named)) {
             block(command, Objects.requireNonNull(claimant.claims));
         }
         if (!command.ranges.isEmpty()) {
-            waitingRemovers.add(command);
+            withRanges.add(command);
         }
         command.queuedOn = queuedOn;
         command.waiting = true;
@@ -420,9 +444,9 @@ final class Overlay {
         }
         command.queuedOn = first;
         command.behind = 0;
-        for (PendingCommand remover : waitingRemovers) {
-            if (!remover.blocked.isEmpty()) {
-                remover.blocked.remove(command);
+        for (PendingCommand other : withRanges) {
+            if (!other.blocked.isEmpty()) {
+                other.blocked.remove(command);
             }
         }
         for (PendingCommand claimant : claimants) {
@@ -465,7 +489,7 @@ final class Overlay {
             }
         }
         if (!command.ranges.isEmpty()) {
-            waitingRemovers.remove(command);
+            withRanges.remove(command);
         }
         waiting.remove(command);
         endWait(command);
@@ -487,7 +511,7 @@ final class Overlay {
             held.writer = null;
         }
         waiting.clear();
-        waitingRemovers.clear();
+        withRanges.clear();
         claimants.clear();
         removers.clear();
         deferred.clear();

@@ -309,6 +309,7 @@ final class Participant {
         lock.sinceNanos = steps.state().nanos();
         lock.askedNanos = lock.sinceNanos;
         prepared.add(lock);
+        steps.pin().ended(lock.holder); // From now on readers wait for the finish before a key expires.
         if (lock.retired != null) {
             assert freeze == null : leader.broken("a second merge freezes the source", lock.attempt);
             freeze = lock;
@@ -423,11 +424,18 @@ final class Participant {
 
     // ---- Scans ----
 
+    /** Returns the lock that an attempt holds and has not prepared, or null. */
+    @Nullable
+    HeldLock heldBy(@Nullable AttemptId attempt) {
+        HeldLock lock = attempt == null ? null : locks.get(attempt);
+        return lock != null && lock.state == State.HELD ? lock : null;
+    }
+
     /** Waits for the rows that are prepared by now, and have a key of a range. Passes null, or why it gave up. */
     void awaitPrepared(KeyRange range, Consumer<@Nullable StoreException> then) {
         List<HeldLock> awaited =
                 prepared.stream().filter(lock -> lock.overlaps(range)).toList();
-        if (awaited.isEmpty() || leader.has(PlantedBug.SCAN_IGNORES_PREPARED)) {
+        if (awaited.isEmpty()) {
             then.accept(null);
             return;
         }
@@ -523,6 +531,7 @@ final class Participant {
                 : leader.broken("a prepared lock ends without an outcome", lock.attempt);
         lock.state = State.ENDED;
         locks.remove(lock.attempt, lock);
+        steps.pin().ended(lock.holder);
         freeze = lock == freeze ? null : freeze;
         releaseKeys(lock);
         if (lock.pieces != null) {

@@ -20,6 +20,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,8 +66,14 @@ final class PendingCommand implements WriteCallback {
     /** When the sender gives up at first, on the ticker of the store; or {@link WriteSequencer#NO_DEADLINE}. */
     private final long deadlineNanos;
 
-    /** The ranges that this command may delete. They grow only between its runs. */
+    /** The ranges that this command holds, to delete or to read them. They grow only between its runs. */
     List<KeyRange> ranges;
+
+    /** Those of them that it may delete. */
+    List<KeyRange> deletable;
+
+    /** How many runs have stopped to {@linkplain #claim claim} ranges. */
+    int claimStops;
 
     /** The row that would remember this request as committed, or null if the command has no name. */
     final @Nullable RequestRecord note;
@@ -215,7 +222,8 @@ final class PendingCommand implements WriteCallback {
         this.deadlineNanos = deadlineNanos;
         this.callback = callback;
         this.sizeBytes = command.sizeBytes();
-        this.ranges = command.ranges();
+        this.deletable = command.ranges();
+        this.ranges = deletable;
         this.note = note;
         this.usersRevision = command.sender().usersRevision();
         this.quotas = state.quotas();
@@ -270,12 +278,17 @@ final class PendingCommand implements WriteCallback {
         valueShare.isParticipant = part.servesAttempt();
     }
 
+    /** See {@link Role#owner}. */
+    PendingCommand owner() {
+        return role == null ? this : role.owner(this);
+    }
+
     /** See {@link Role#keepsKeys} and {@link WriteView#dropRows}. */
     boolean keepsKeys() {
         return role == null ? dropsRows : role.keepsKeys();
     }
 
-    /** Returns whether the command names no foreign key, and has not tried to delete one. */
+    /** Returns whether the command names no foreign key, and has not tried to delete or scan one. */
     boolean liesIn(Descriptor shard) {
         return command.liesIn(shard) && (ranges.isEmpty() || ranges.stream().allMatch(shard::has));
     }
@@ -359,8 +372,14 @@ final class PendingCommand implements WriteCallback {
 
     /** Adds a range that a stopped run has tried to delete. The command must enter its queues again. */
     void use(KeyRange range) {
-        ranges = new ArrayList<>(ranges);
-        ranges.add(range);
+        deletable = Stream.concat(deletable.stream(), Stream.of(range)).toList();
+        ranges = Stream.concat(ranges.stream(), Stream.of(range)).toList();
+    }
+
+    /** Like {@link #use(KeyRange)}, for ranges that a stopped run has tried to read. */
+    void claim(List<KeyRange> read) {
+        claimStops++;
+        ranges = Stream.concat(ranges.stream(), read.stream()).toList();
     }
 
     // ---- Effects ----
@@ -391,7 +410,7 @@ final class PendingCommand implements WriteCallback {
     /** Fixes what the command writes. */
     void decided(Effects decided) {
         effects = decided;
-        deleted = ranges.isEmpty() ? ranges : Command.ranges(decided.changes());
+        deleted = deletable.isEmpty() ? deletable : Command.ranges(decided.changes());
     }
 
     /** Returns what a command writes that was proposed. */

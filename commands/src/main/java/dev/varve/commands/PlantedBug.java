@@ -4,7 +4,6 @@ package dev.varve.commands;
 enum PlantedBug {
     LOCK_IGNORES_EXPIRY,
     LATE_PIECE,
-    SCAN_IGNORES_PREPARED,
     SPLIT_IGNORES_LOCKS,
     PUT_FOLLOWS_SPLIT,
     MERGE_HAS_NO_DRAIN,

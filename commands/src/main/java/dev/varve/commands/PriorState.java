@@ -8,6 +8,7 @@ import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.StoredRows;
+import dev.varve.commands.operations.ScanLimit;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
@@ -129,6 +130,12 @@ final class PriorState extends RunMemory {
     /** The range that the run has tried to delete although its command does not hold it, or null. */
     @Nullable
     KeyRange wantedRange;
+
+    /** The ranges that the run has tried to read although its command does not hold them. */
+    List<KeyRange> wantedClaims = List.of();
+
+    /** The ranges of the command, once the run knows that they have no pending write. Null before that. */
+    private @Nullable RangeSet claimedRanges;
 
     /** The keys that the run replaces or deletes after their deadline, or null. */
     @Nullable
@@ -305,10 +312,31 @@ final class PriorState extends RunMemory {
 
     /** Stops the run unless its command holds a range, and so may delete it. */
     void requireRange(KeyRange range) {
-        if (!command.ranges.contains(range) && !command.ranges.contains(KeyRange.all())) {
+        if (!command.deletable.contains(range) && !command.deletable.contains(KeyRange.all())) {
             wantedRange = range;
             throw stop(Wait.TURN);
         }
+    }
+
+    /**
+     * Stops the run unless it has a thread, its command holds some ranges, and their earlier writes are committed. The
+     * applied state of these ranges is then the state before the command, and no other command changes it.
+     */
+    void claim(List<KeyRange> ranges) {
+        RangeSet held = claimedRanges == null ? new RangeSet(command.ranges) : claimedRanges;
+        if (!ranges.stream().allMatch(held::encloses)) {
+            wantedClaims = command.claimStops < ScanLimit.EXACT_CLAIMS_MAX
+                    ? ranges
+                    : state.readable(command.command.sender(), KeyRange.all());
+            throw stop(Wait.TURN);
+        }
+        needThread();
+        PendingCommand write = claimedRanges == null ? host.lastWriteIn(held) : null;
+        if (write != null) { // The overlay does not keep its keys in order.
+            basis = PendingCommand.later(basis, write);
+            throw stop(Wait.COMMIT);
+        }
+        claimedRanges = held;
     }
 
     /** Notes that the run replaces or deletes a key. */
@@ -383,15 +411,18 @@ final class PriorState extends RunMemory {
         return earliestMicros != Long.MAX_VALUE && earliestMicros <= nowMicros();
     }
 
-    /** Returns whether a committed key that a scan has met has expired. The command need not own the key. */
+    /** Returns whether a committed key that a scan has met has expired. */
     boolean isGone(StoredCursor at) {
         byte[] key = at.key();
         long deadlineMicros = at.deadlineMicros();
-        if (deadlineMicros == 0 || deadlineMicros > nowMicros()) {
+        if (deadlineMicros == 0) {
+            return false;
+        } else if (deadlineMicros > nowMicros()) {
+            earliestLiveMicros = Math.min(earliestLiveMicros, deadlineMicros);
             return false;
         }
         if (!at.isSureToExpire() && systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
-            return state.keys().find(key, false) == null; // Expiry may have deleted both since the scan began.
+            return state.keys().find(key, false) == null; // Without a lock, expiry may have deleted both.
         }
         latestExpiredMicros = Math.max(latestExpiredMicros, deadlineMicros);
         return true;
@@ -444,6 +475,11 @@ final class PriorState extends RunMemory {
             nowMicros = state.clusterMicros();
         }
         return nowMicros;
+    }
+
+    /** Sets that time before the run begins; 0 for the time at which it meets its first deadline. */
+    void judgeAt(long micros) {
+        nowMicros = micros;
     }
 
     /** Takes the deadlines up to a time as passed, as far as they have. */
@@ -613,7 +649,7 @@ final class PriorState extends RunMemory {
         return foreign == null ? List.of(range) : foreign.parts(range);
     }
 
-    /** Walks the committed keys of such a part. The command owns none of them. */
+    /** Walks the committed keys of such a part, which the run has {@linkplain #claim claimed}. */
     StoredCursor scan(KeyRange part) {
         return foreign == null ? state.keys().keys(part, Order.ASCENDING, false) : foreign.scan(part, state.keys());
     }
@@ -666,7 +702,7 @@ final class PriorState extends RunMemory {
      * @param isNew whether the run has created the collection
      */
     boolean mayWritePieces(byte[] key, boolean isNew) {
-        return (isNew || !spans()) && command.ranges.stream().noneMatch(range -> range.contains(key));
+        return (isNew || !spans()) && command.deletable.stream().noneMatch(range -> range.contains(key));
     }
 
     /** Returns the generations under which the run may have written pieces in this shard. */

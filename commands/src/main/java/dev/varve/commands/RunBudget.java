@@ -28,9 +28,9 @@ abstract class RunBudget implements ReadCosts {
 
     /** For what a stopped command waits. */
     enum Wait {
-        /** Its turn: another command is queued on a key that the run uses. */
+        /** Its turn: another command is queued on a key that the run uses, or the run needs a further range. */
         TURN,
-        /** The commit of a pending write, which gives it its revision. */
+        /** The commit of a pending write, which gives it its revision and shows it to scans. */
         COMMIT,
         /** The disk: the run has missed something in memory. */
         DISK,
@@ -46,6 +46,10 @@ abstract class RunBudget implements ReadCosts {
     interface Host {
         /** See {@link Overlay#use}. */
         boolean use(PendingCommand command, HeldKey key, boolean slow);
+
+        /** See {@link Overlay#lastWriteIn}. Only a slow run calls this. */
+        @Nullable
+        PendingCommand lastWriteIn(RangeSet ranges);
 
         /** Called when a slow run reads a key from disk, and whether that is its first one. */
         void readsDisk(PendingCommand command, boolean first);

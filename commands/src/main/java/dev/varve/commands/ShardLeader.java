@@ -21,8 +21,6 @@ import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -161,9 +159,14 @@ public final class ShardLeader {
     }
 
     private void scan(ShardRequest.Scan scan, Consumer<ShardReply> caller) {
+        HeldLock lock = participant.heldBy(scan.attempt());
+        if (lock != null && new RangeSet(lock.ranges).encloses(scan.range())) {
+            LockedRead.scan(this, lock, scan, caller);
+            return;
+        }
         participant.awaitPrepared(scan.range(), failure -> {
             if (failure == null) {
-                LockedRead.scan(this, scan, caller);
+                LockedRead.scan(this, null, scan, caller);
             } else {
                 reply(caller, ShardReply.of(failure));
             }
@@ -455,20 +458,6 @@ public final class ShardLeader {
                 : null;
     }
 
-    /** Lets a slow run wait for the rows that are prepared by now. Returns why it cannot, or null. Takes the lock. */
-    @Nullable
-    StoreException awaitPrepared(KeyRange range, PriorState prior) {
-        CompletableFuture<Optional<StoreException>> end = new CompletableFuture<>();
-        steps.locked(() -> participant.awaitPrepared(range, failure -> end.complete(Optional.ofNullable(failure))));
-        if (end.isDone()) {
-            return end.join().orElse(null);
-        }
-        prior.beforeDisk();
-        Optional<StoreException> failure = calls.await(end);
-        var _ = prior.afterWait();
-        return failure.orElse(null);
-    }
-
     void timeLogged(long micros) {
         loggedMicros = Math.max(loggedMicros, micros);
     }
@@ -558,6 +547,11 @@ public final class ShardLeader {
 
     boolean has(PlantedBug planted) {
         return bug == planted;
+    }
+
+    /** Lets a lock pin the expiry time after one of its runs, so that its further reads judge deadlines alike. */
+    void pinTime(HeldLock lock, Run run) {
+        steps.pin().pin(lock.holder, Math.max(loggedMicros, run.prior.nowMicros()));
     }
 
     /** Returns whether the log has let no deadline pass from this one on. */
@@ -650,6 +644,9 @@ public final class ShardLeader {
         var _ = Progress.spread(steps.overlay().waitingCommands(), Progress.Runs.NONE);
         if (split != null) {
             split.tick(now);
+        }
+        if (steps.pin().blocksOthers()) {
+            steps.pin().unpinIfOld(now);
         }
         boolean hasLocks = participant.tick(now);
         boolean hasDecisions = coordinator.tick(now, splitting() == null);

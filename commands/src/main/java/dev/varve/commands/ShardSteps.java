@@ -66,6 +66,10 @@ final class ShardSteps {
         return sequencer.sweeper();
     }
 
+    ExpiryPin pin() {
+        return decider.pin;
+    }
+
     UserBarrier users() {
         return decider.users;
     }

@@ -185,7 +185,7 @@ final class Slices implements Proposer {
     }
 
     private FrameEncoder addDecision(FrameEncoder write) {
-        if (participants.isEmpty()) { // The command has only scanned other shards.
+        if (participants.isEmpty()) { // The foreign keys of the command have become those of its home.
             return write;
         }
         byte[] row = new DecisionRow(attempt, participants).encode();

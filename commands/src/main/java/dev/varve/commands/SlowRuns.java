@@ -157,7 +157,7 @@ final class SlowRuns implements RunBudget.Host {
     private void pinExpiryTime(Run run) {
         lock.lock();
         try {
-            pin.pin(run);
+            pin.pin(run.pending, 0);
         } finally {
             lock.unlock();
         }
@@ -174,7 +174,7 @@ final class SlowRuns implements RunBudget.Host {
             decider.users.finished(run);
             run.pending.progress().state = Progress.State.OTHER;
             endedRun = run;
-            pin.ended(run);
+            pin.ended(run.pending);
             boolean expired = decider.hasExpiredDuring(run);
             run.pending.expiredDuringRun |= expired;
             if ((decider.drops(run) || run.userChanged || expired) && !run.exceedsLimit()) {
@@ -220,13 +220,24 @@ final class SlowRuns implements RunBudget.Host {
     public boolean use(PendingCommand command, HeldKey key, boolean slow) {
         lock.lock(); // A quick run has it already.
         try {
-            PendingCommand owner = command.role == null ? command : command.role.owner(command);
+            PendingCommand owner = command.owner();
             return (owner.waiting || !slow) && decider.overlay.use(owner, key, slow);
         } finally {
             lock.unlock();
             if (slow) {
                 sequencer.settleWhatIsLeft();
             }
+        }
+    }
+
+    @Override
+    public @Nullable PendingCommand lastWriteIn(RangeSet ranges) {
+        lock.lock();
+        try {
+            return decider.overlay.lastWriteIn(ranges);
+        } finally {
+            lock.unlock();
+            sequencer.settleWhatIsLeft();
         }
     }
 

@@ -307,6 +307,9 @@ final class SpanningWrite implements Role {
         }
         now.run = run;
         steps.users().started(run); // A change of its user makes the run invalid until the decision.
+        if (pending.expiredDuringRun) {
+            steps.pin().pin(pending, 0);
+        }
         if (run.effects != null) {
             prepare(now);
         } else if (steps.lastWrite() != null && (run.prior.basis != null || run.prior.latestExpiredMicros > 0)) {
@@ -325,7 +328,9 @@ final class SpanningWrite implements Role {
 
     /** Returns whether what the run has read in the home still holds. */
     private boolean isValid(Run run) {
-        return !run.userChanged && !steps.drops(run) && leader.hasNotExpired(run.prior.earliestLiveMicros);
+        boolean expired = !leader.hasNotExpired(run.prior.earliestLiveMicros);
+        pending.expiredDuringRun |= expired;
+        return !run.userChanged && !steps.drops(run) && !expired;
     }
 
     /** Answers a command that writes nothing, if all its locks are still valid. */
@@ -358,6 +363,7 @@ final class SpanningWrite implements Role {
     private void decide(Attempt now) {
         Slices slices = Objects.requireNonNull(now.slices);
         pending.waitsFor(null);
+        steps.pin().ended(pending);
         if (!isValid(now.run())) {
             repeat(null);
             return;
@@ -448,6 +454,7 @@ final class SpanningWrite implements Role {
     private void forget(Attempt now) {
         if (now.run != null) {
             steps.users().finished(now.run);
+            steps.pin().ended(pending);
         }
         now.run = null;
         now.slices = null;

@@ -526,11 +526,14 @@ final class WriteView extends LimitedView {
     }
 
     @Override
-    public void scanKeys(KeyRange range, KeyVisitor visitor) {
-        prior.needThread();
+    public void scanKeys(List<KeyRange> ranges, KeyVisitor visitor) {
+        List<KeyRange> readable = ranges.stream()
+                .flatMap(range -> state.readable(sender, range).stream())
+                .toList();
+        prior.claim(readable);
         KeyScan keys = scan();
-        for (KeyRange readable : state.readable(sender, range)) {
-            for (KeyRange part : prior.parts(readable)) {
+        for (KeyRange range : readable) {
+            for (KeyRange part : prior.parts(range)) {
                 if (!keys.visit(part, visitor)) {
                     return;
                 }

@@ -397,7 +397,8 @@ final class CollectionWriteTest {
             view.create(bytes("d"), KeyType.SET).add(ONE, ONE);
             view.create(bytes("empty"), KeyType.SET);
             view.put(bytes("x2"), ONE, 0);
-            view.scanKeys(KeyRange.all(), (key, type) -> seen.add(new String(key, US_ASCII) + " " + type.get()));
+            view.scanKeys(
+                    List.of(KeyRange.all()), (key, type) -> seen.add(new String(key, US_ASCII) + " " + type.get()));
         });
         assertThat(seen).containsExactly("a STRING", "b LIST", "d SET", "x2 STRING");
         assertThat(log.passedMicros())

@@ -277,7 +277,8 @@ final class RandomInterleaving {
                                     .flatMap(List::stream)
                                     .toList());
         }
-        return switch (random.nextInt(20)) {
+        return switch (random.nextInt(21)) {
+            case 20 -> Commands.transact(new SequencerModel.Census(key, range()));
             case 10, 11 -> Commands.increment(key, random.nextInt(5) - 1);
             case 12, 13 ->
                 Commands.of(

@@ -15,6 +15,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -79,6 +80,23 @@ final class SequencerModel {
                 next = new byte[] {(byte) ((next[0] + step) % keyCount)};
             }
             return new Operation.Add(next, 1).apply(view);
+        }
+    }
+
+    /** Stores under a key which keys a range has. */
+    record Census(byte[] key, KeyRange range) implements Operation.OnKey {
+        @Override
+        public Result apply(KeyView view) {
+            ByteArrayOutputStream found = new ByteArrayOutputStream();
+            view.scanKeys(List.of(range), (each, type) -> {
+                found.writeBytes(each);
+                found.write(type.get().number());
+                return true;
+            });
+            if (found.size() % 3 != 0) {
+                view.put(key, found.toByteArray(), 0);
+            }
+            return new Result(null, 0, found.toByteArray());
         }
     }
 
@@ -189,7 +207,7 @@ final class SequencerModel {
     }
 
     private static boolean precedes(Command earlier, Command later) {
-        return earlier.operations().stream().noneMatch(Hop.class::isInstance)
+        return earlier.operations().stream().noneMatch(each -> each instanceof Hop || each instanceof Census)
                 && (earlier.keys().stream().anyMatch(key -> names(later, key))
                         || later.keys().stream().anyMatch(key -> names(earlier, key))
                         || earlier.ranges().stream()
@@ -415,8 +433,14 @@ final class SequencerModel {
         }
 
         @Override
-        public void scanKeys(KeyRange range, KeyVisitor visitor) {
-            throw new UnsupportedOperationException("a scan need not see pending writes, so the model has none");
+        public void scanKeys(List<KeyRange> ranges, KeyVisitor visitor) {
+            for (byte each : List.copyOf(keys.keySet())) {
+                byte[] key = {each};
+                Stored stored = ranges.stream().anyMatch(range -> range.contains(key)) ? live(key) : null;
+                if (stored != null && !visitor.visit(key, stored::type)) {
+                    return;
+                }
+            }
         }
 
         @Override

@@ -81,6 +81,8 @@ final class SimulatedClients {
 
     private final List<String> acknowledged = new ArrayList<>();
 
+    private int scans;
+
     SimulatedClients(SimulatedShards cluster) {
         this.cluster = cluster;
         this.random = cluster.random;
@@ -271,7 +273,7 @@ final class SimulatedClients {
         });
     }
 
-    /** Lists the keys of all shards. */
+    /** Lists the keys of all shards. If none of them is a seat of the same round as its home, it takes that seat. */
     record Listing(String home) implements Operation.OnKey {
         @Override
         public byte[] key() {
@@ -281,20 +283,30 @@ final class SimulatedClients {
         @Override
         public Result apply(KeyView view) {
             List<String> found = new ArrayList<>();
-            view.scanKeys(KeyRange.all(), (key, type) -> found.add(new String(key, UTF_8)));
+            view.scanKeys(List.of(KeyRange.all()), (key, type) -> found.add(new String(key, UTF_8)));
+            if (found.stream().noneMatch(key -> key.endsWith(home.substring(1)))) {
+                view.put(key(), bytes("sold,"), 0);
+            }
             return new Result(null, 0, bytes(String.join(" ", found)));
         }
     }
 
-    /** A scan is not atomic, but must find all keys whose puts were acknowledged before it. */
+    /** A scan must find all keys whose puts were acknowledged before it, and no round may sell two seats. */
     private void scan(Runnable then) {
         List<String> expected = List.copyOf(acknowledged);
         open++;
-        cluster.submit(node, Commands.transact(new Listing(letter() + "?")), outcome -> {
+        cluster.submit(node, Commands.transact(new Listing(letter() + "?" + scans++ / 4)), outcome -> {
             if (outcome instanceof Outcome.Committed done) {
                 byte[] listed = Objects.requireNonNull(done.results().getFirst().value());
-                if (!Set.of(new String(listed, UTF_8).split(" ", -1)).containsAll(expected)) {
+                Set<String> keys = Set.of(new String(listed, UTF_8).split(" ", -1));
+                List<String> rounds = keys.stream()
+                        .filter(key -> key.contains("?"))
+                        .map(key -> key.substring(1))
+                        .toList();
+                if (!keys.containsAll(expected)) {
                     cluster.violations.add("a scan misses a key whose put was acknowledged");
+                } else if (keys.containsAll(PLACES) || Set.copyOf(rounds).size() < rounds.size()) {
+                    cluster.violations.add("a scan finds keys that exclude each other");
                 }
             }
             open--;

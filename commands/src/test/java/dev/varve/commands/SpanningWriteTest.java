@@ -44,9 +44,11 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Single cases in three shards without faults: shard 1 has the keys below h, 2 those below p, and 3 the others. */
@@ -629,7 +631,7 @@ class SpanningWriteTest {
 
     private static List<String> scan(KeyView view, KeyRange range, int keysMax) {
         List<String> found = new ArrayList<>();
-        view.scanKeys(range, (key, type) -> found.add(new String(key, UTF_8)) && found.size() < keysMax);
+        view.scanKeys(List.of(range), (key, type) -> found.add(new String(key, UTF_8)) && found.size() < keysMax);
         return found;
     }
 
@@ -644,6 +646,76 @@ class SpanningWriteTest {
             assertThat(write(batch).failure).isNull();
         }
         return keys;
+    }
+
+    @Test
+    void buyersInAllShardsSellOneSeat() {
+        List<Answer> answers = Stream.of("a", "i", "q", "b", "j", "r")
+                .map(seat -> send(Commands.transact(new Script(seat, view -> {
+                    if (scan(view, KeyRange.all(), 1).isEmpty()) {
+                        view.put(bytes(seat), bytes("sold"), 0);
+                    }
+                }))))
+                .toList();
+
+        assertThat(answers).allMatch(answer -> await(answer).failure == null);
+        assertThat(Stream.of(1, 2, 3).flatMap(shard -> keys(shard).stream())).hasSize(1);
+    }
+
+    /** Lets a key with a prefix expire in each of the next milliseconds, and a reader meet it. */
+    private void expireSteadily(int shard, String prefix, int millis) {
+        Write write = new Write();
+        for (int i = 1; i <= millis; i++) {
+            write.put(bytes(prefix + i), bytes("1"), Duration.ofMillis(30 + i));
+            cluster.after(
+                    30 + i,
+                    () -> leader(shard).decide(Command.logTime(Long.MAX_VALUE), WriteSequencer.NO_DEADLINE, _ -> {}));
+        }
+        assertThat(write(write).failure).isNull();
+        cluster.runFor(20);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1,b", "3,q"})
+    void keysThatExpireAllTheTimeNeitherStarveAScanNorExpireUnderIt(int shard, String prefix) {
+        expireSteadily(shard, prefix, 400);
+        cluster.replyMillis = _ -> 3;
+        List<Integer> counts = new ArrayList<>();
+        List<ShardRequest> prepares = new ArrayList<>();
+        cluster.dropped = (_, request) -> request instanceof ShardRequest.Prepare && !prepares.add(request);
+        long firstMicros = Objects.requireNonNull(leader(shard).store.find(bytes(prefix + 400), false))
+                        .deadlineMicros()
+                - 399_000;
+
+        Answer answer = send(Commands.transact(new Script("a", view -> {
+            counts.add(scan(view, KeyRange.all(), Integer.MAX_VALUE).size());
+            view.put(bytes("a"), bytes("1"), 0);
+        })));
+        cluster.runUntil(() -> answer.given || (shard == 1 ? keys(1).contains("a") : !prepares.isEmpty()));
+        long loggedMicros = ExpiryTime.of(
+                leader(shard).store.lookupNote(ExpiryTime.KEY, false).entry());
+
+        assertThat(await(answer).failure).isNull();
+        assertThat(counts).hasSizeLessThan(4);
+        assertThat(counts.getLast()).isGreaterThan(200).isEqualTo(399 - (loggedMicros - firstMicros) / 1000);
+    }
+
+    @Test
+    void aScanWithoutALockWaitsForPreparedRows() {
+        cluster.dropped = (_, request) -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask;
+        write(puts("a", "q"));
+        CompletableFuture<ShardReply> page = new CompletableFuture<>();
+        cluster.catalogue.call(
+                3, new ShardRequest.Scan(Tenant.ANONYMOUS, KeyRange.atLeast(bytes("p")), false, 10), page::complete);
+        cluster.runFor(100);
+        assertThat(page).isNotDone();
+
+        cluster.dropped = (_, _) -> false;
+
+        assertThat(cluster.catalogue.await(page))
+                .isInstanceOfSatisfying(
+                        ShardReply.Entries.class,
+                        entries -> assertThat(entries.items()).hasSize(1));
     }
 
     @Test
@@ -677,6 +749,8 @@ class SpanningWriteTest {
             List<List<String>> expected = new ArrayList<>();
 
             Answer answer = run("a", view -> {
+                found.clear();
+                expected.clear();
                 for (int i = 0; i < numbers.length; i += 3) {
                     int from = Math.min(numbers[i], numbers[i + 1]);
                     int to = Math.max(numbers[i], numbers[i + 1]);
@@ -720,7 +794,7 @@ class SpanningWriteTest {
             }
         });
 
-        assertThat(sent.size()).isEqualTo(1000);
+        assertThat(sent.size()).isBetween(1000, 1010);
         assertThat(failure(answer).kind()).isEqualTo(StoreException.Kind.TOO_LARGE);
         assertThat(failure(answer)).hasMessageContaining("at most 1000");
     }

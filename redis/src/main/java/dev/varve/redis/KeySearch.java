@@ -8,7 +8,6 @@ import dev.varve.storage.StoredCursor;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -121,17 +120,21 @@ public record KeySearch(
 
     private static void dbsize(Call call, ReplyWriter out) {
         long[] keys = {0};
-        ALL.visit(call, null, (key, type) -> ++keys[0] > 0, () -> false);
+        ALL.visit(call, null, (key, type) -> ++keys[0] > 0);
         out.integer(keys[0]);
     }
 
     /** @param after only keys that follow this one; null for all */
-    private void visit(Call call, byte @Nullable [] after, KeyView.KeyVisitor visitor, BooleanSupplier isDone) {
-        for (KeyRange range : call.database().ranges(prefix())) {
-            if (!isDone.getAsBoolean()) {
-                call.view().scanKeys(after == null ? range : range.after(after), visitor);
-            }
-        }
+    private void visit(Call call, byte @Nullable [] after, KeyView.KeyVisitor visitor) {
+        List<KeyRange> ranges = call.database().ranges(prefix());
+        call.view()
+                .scanKeys(
+                        after == null
+                                ? ranges
+                                : ranges.stream()
+                                        .map(range -> range.after(after))
+                                        .toList(),
+                        visitor);
     }
 
     /** The cursor that the last {@code SCAN} on a view has returned, and its key. */
@@ -168,7 +171,7 @@ public record KeySearch(
 
         /** Returns the last key that it has looked at; null if no key follows. */
         byte @Nullable [] read(byte @Nullable [] after) {
-            search.visit(call, after, this, () -> hasMore);
+            search.visit(call, after, this);
             return hasMore ? last : null;
         }
 

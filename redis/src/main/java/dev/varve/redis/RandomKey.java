@@ -77,11 +77,7 @@ public final class RandomKey implements KeyView.KeyVisitor {
 
     private static RandomKey among(KeyView view, List<KeyRange> ranges, int keysMax) {
         RandomKey draw = new RandomKey(view.random(), keysMax);
-        for (KeyRange range : ranges) {
-            if (draw.seen < keysMax) {
-                view.scanKeys(range, draw);
-            }
-        }
+        view.scanKeys(ranges, draw);
         return draw;
     }
 }

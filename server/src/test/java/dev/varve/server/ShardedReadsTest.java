@@ -824,7 +824,7 @@ class ShardedReadsTest {
     private static List<String> keysIn(KeyView view, String prefix) {
         List<String> keys = new ArrayList<>();
         view.scanKeys(
-                KeyRange.prefix(bytes(prefix)),
+                List.of(KeyRange.prefix(bytes(prefix))),
                 (key, type) -> keys.add(new String(key, ISO_8859_1) + ":" + type.get()));
         return keys;
     }

@@ -30,6 +30,7 @@ import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.memory.Allocator;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
@@ -199,7 +200,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     /** Returns the memory for the answer so far. A reply takes the place of the values in it. */
     long bytes() {
-        return Math.max(Math.max(valueBytes, rowBytes()), heldBytes) + (spanning == null ? 0 : spanning.scannedBytes());
+        return Math.max(Math.max(valueBytes, rowBytes()), heldBytes);
     }
 
     @Override
@@ -424,7 +425,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     }
 
     @Override
-    public void scanKeys(KeyRange range, KeyVisitor visitor) {
+    public void scanKeys(List<KeyRange> ranges, KeyVisitor visitor) {
         needThread();
         spend(caller.user().rights().size());
         ScanLimit limit = scans == null ? new ScanLimit() : scans;
@@ -433,10 +434,11 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             spend(1);
             limit.count(key);
         });
-        for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
-            if (!(spanning == null
-                    ? scan(readable, counting)
-                    : spanning.scan(readable, this, this::requireMemory, counting))) {
+        List<KeyRange> readable = ranges.stream()
+                .flatMap(range -> ReadableRanges.of(caller.user(), range).stream())
+                .toList();
+        for (KeyRange range : spanning == null ? readable : spanning.claim(readable)) {
+            if (!scan(range, counting)) {
                 return;
             }
         }
@@ -445,7 +447,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     /** Returns whether the visitor wants to go on. */
     private boolean scan(KeyRange range, KeyVisitor visitor) {
         try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false).pausing()) {
-            if (reading.checksKeys() && (!reading.descriptor().has(range) || reading.meetsPrepared(range))) {
+            if (spanning == null
+                    && reading.checksKeys()
+                    && (!reading.descriptor().has(range) || reading.meetsPrepared(range))) {
                 throw new Stop(Need.SHARDS);
             }
             while (StoredRows.next(cursor, this)) {

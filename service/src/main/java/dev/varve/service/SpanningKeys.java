@@ -3,25 +3,21 @@ package dev.varve.service;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredKeys;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The keys of a spanning read: those of several shards, as of one moment. Not thread-safe. */
 public interface SpanningKeys extends StoredKeys {
 
     /**
-     * Visits the keys of a range. Returns false if the visitor has ended the scan.
-     *
-     * @param reserve runs when {@link #scannedBytes} has grown
+     * Returns some ranges cut at the boundaries of the shards, so that {@link #keys} can walk each. If the read has not
+     * locked them, it stops, and starts again with their locks.
      */
-    boolean scan(KeyRange range, ReadCosts costs, Runnable reserve, KeyView.KeyVisitor visitor);
-
-    /** Returns the memory that the scans hold. */
-    long scannedBytes();
+    List<KeyRange> claim(List<KeyRange> ranges);
 
     /** Returns the time by which fields expire; null for the present one. */
     @Nullable

@@ -252,7 +252,7 @@ class OperationsReadTest {
         List<Long> numbers = new ArrayList<>();
         read(1000, view -> {
             numbers.add(view.random().nextLong());
-            view.scanKeys(KeyRange.all(), (_, _) -> false);
+            view.scanKeys(List.of(KeyRange.all()), (_, _) -> false);
             return 0;
         });
         assertThat(numbers).hasSizeGreaterThan(1).containsOnly(numbers.getFirst());
@@ -263,7 +263,7 @@ class OperationsReadTest {
         write(new Operation.Set(new byte[] {'s'}, KEY));
         List<KeyType> types = new ArrayList<>();
         read(1000, view -> {
-            view.scanKeys(KeyRange.all(), (key, type) -> types.add(type.get()));
+            view.scanKeys(List.of(KeyRange.all()), (key, type) -> types.add(type.get()));
             return 0;
         });
         assertThat(types).containsExactly(KeyType.LIST, KeyType.STRING);

@@ -4,6 +4,7 @@ import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredCursor;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -99,10 +100,13 @@ public interface KeyView {
     }
 
     /**
-     * Visits the keys of a range that the sender may read, in ascending order. In a write these are the committed keys
-     * with the command's own changes, and the command owns none of them. The visitor must not change keys.
+     * Visits the keys of some ranges that the sender may read, in ascending order. A write claims these ranges first,
+     * for which it may run again. So no other write adds or removes a key there until the command is decided. The
+     * visitor must not change keys.
+     *
+     * @param ranges in order, without overlaps
      */
-    void scanKeys(KeyRange range, KeyVisitor visitor);
+    void scanKeys(List<KeyRange> ranges, KeyVisitor visitor);
 
     /** Receives keys. */
     @FunctionalInterface

@@ -9,6 +9,12 @@ import java.util.Arrays;
  */
 public final class ScanLimit {
 
+    /**
+     * A command starts again whenever it scans a range that it does not hold. After this many such starts it takes all
+     * keys that its user may read.
+     */
+    public static final int EXACT_CLAIMS_MAX = 3;
+
     private static final int REPEATED_KEYS_MAX = 1_000_000;
 
     private byte[] highest = {};

@@ -49,11 +49,6 @@ public final class ReadLocks {
         new Read(tenant, keys, ranges, deadlineNanos, callback).attempt();
     }
 
-    /** Returns a set without locks, through which {@link RemoteKeys} can scan. It need not be closed. */
-    public LockSet none(Tenant tenant) {
-        return new LockSet(calls, nextId(), tenant, limit, () -> false);
-    }
-
     private AttemptId nextId() {
         return new AttemptId(AttemptId.READ, session, attempts.incrementAndGet());
     }

@@ -103,7 +103,7 @@ final class RemoteCursor implements StoredCursor {
     @Override
     public byte[] value() {
         Stored whole = stored().value() != null ? stored() : values.apply(key());
-        if (whole == null) { // Only a cursor over keys that are not locked.
+        if (whole == null) { // The key has expired, and its lock is not valid.
             throw new StoreException(StoreException.Kind.OVERLOADED, "a key was deleted during a scan; try again");
         }
         return Objects.requireNonNull(whole.value());

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * yet is tried first. A key that is shown has not expired, whatever the clock of this node says about its deadline.
  *
  * <p>A resident read answers from what has come with the locks. Any other read waits for a reply. A cursor over keys
- * takes no lock, and leaves out the home. One thread at a time uses this object.
+ * needs the lock of its range, and leaves out the home. One thread at a time uses this object.
  */
 public final class RemoteKeys implements StoredKeys {
 

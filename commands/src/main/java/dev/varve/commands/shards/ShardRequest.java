@@ -62,10 +62,23 @@ public sealed interface ShardRequest {
             implements ShardRequest {}
 
     /**
-     * Reads the first keys of a range without a lock, when the rows that are prepared by now are finished. The reply is
-     * {@code Entries} or {@code Moved}. Only heads have values, and no key has expired.
+     * Reads the first keys of a range. The reply is {@code Entries} or {@code Moved}. Only heads have values, and no
+     * key has expired.
+     *
+     * @param attempt its lock becomes invalid when one of these keys expires. If it has no lock of the range, the shard
+     *     first waits for the rows that are prepared by now. Only a {@link CheckedScan} carries it to another node
      */
-    record Scan(Tenant tenant, KeyRange range, boolean descending, int itemsMax) implements ShardRequest {}
+    record Scan(
+            Tenant tenant,
+            KeyRange range,
+            boolean descending,
+            int itemsMax,
+            @Nullable AttemptId attempt) implements ShardRequest {
+
+        public Scan(Tenant tenant, KeyRange range, boolean descending, int itemsMax) {
+            this(tenant, range, descending, itemsMax, null);
+        }
+    }
 
     /**
      * Keeps a lock that is not prepared. The reply is {@code Done}, or {@code Waiting} with the progress of a long read

@@ -10,6 +10,7 @@ import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
+import java.util.List;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -80,8 +81,8 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
-    public void scanKeys(KeyRange range, KeyVisitor visitor) {
-        view.scanKeys(range, visitor.counting(_ -> worked(1)));
+    public void scanKeys(List<KeyRange> ranges, KeyVisitor visitor) {
+        view.scanKeys(ranges, visitor.counting(_ -> worked(1)));
     }
 
     @Override

@@ -42,6 +42,33 @@ class ScanPagesTest extends WaitingFixture {
         assertThat(other.call("EVAL", script, "0")).isEqualTo("*3 :20 :2000 :1");
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "#redis.call('keys', 'seat*') > 0",
+                "#redis.call('scan', 0)[2] > 0",
+                "redis.call('dbsize') > 0",
+                "redis.call('randomkey')"
+            })
+    void concurrentScriptsSellOneSeat(String isSold) throws Exception {
+        String script = "if " + isSold + " then return 0 end redis.call('set', KEYS[1], 1) return 1";
+        List<RedisSocket> buyers = new ArrayList<>();
+        while (buyers.size() < 8) {
+            buyers.add(connect());
+        }
+        for (int round = 0; round < 10; round++) {
+            call(other, "FLUSHALL");
+            for (int i = 0; i < buyers.size(); i++) {
+                buyers.get(i).sendAll(List.of(List.of("EVAL", script, "1", "seat" + i)));
+            }
+            List<String> replies = new ArrayList<>();
+            for (RedisSocket buyer : buyers) {
+                replies.add(buyer.reply());
+            }
+            assertThat(replies).containsOnly(":0", ":1").containsOnlyOnce(":1");
+        }
+    }
+
     @Test
     void aPageHasTheChangesThatWereMadeSinceTheLastOne() throws Exception {
         call(other, "MSET a v b v d v f v");

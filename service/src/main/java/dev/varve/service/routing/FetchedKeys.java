@@ -21,20 +21,24 @@ import org.jspecify.annotations.Nullable;
 /** The named keys of a read, as {@link TwoRounds} have found them. Any other question stops the read. Immutable. */
 final class FetchedKeys implements StoredKeys {
 
-    /** Ends the operations, which must then run under locks. */
+    /** Ends the operations, which must then run under locks, or under further ones. */
     static final class NeedsLocks extends Error {
         private static final long serialVersionUID = 1L;
 
         /** The key that was not named, if that is the cause. */
         final byte @Nullable [] key;
 
+        /** The ranges that were to be scanned, if that is the cause. */
+        final transient List<KeyRange> ranges;
+
         NeedsLocks() {
-            this(null);
+            this(null, List.of());
         }
 
-        NeedsLocks(byte @Nullable [] key) {
+        NeedsLocks(byte @Nullable [] key, List<KeyRange> ranges) {
             super("the read needs locks", null, false, false);
             this.key = key;
+            this.ranges = ranges;
         }
     }
 
@@ -79,7 +83,7 @@ final class FetchedKeys implements StoredKeys {
     private @Nullable Stored named(byte[] key) {
         Integer position = names.positions.get(ByteBuffer.wrap(key));
         if (position == null) {
-            throw new NeedsLocks(key);
+            throw new NeedsLocks(key, List.of());
         }
         return found.get(position);
     }

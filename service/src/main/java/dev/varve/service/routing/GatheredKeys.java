@@ -4,7 +4,6 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ShardReplica;
@@ -70,18 +69,12 @@ final class GatheredKeys implements SpanningKeys, AutoCloseable {
         return shown.keys(range, order, readAhead);
     }
 
-    /** See {@link LockedKeys#scan}. */
     @Override
-    public boolean scan(KeyRange range, ReadCosts costs, Runnable reserve, KeyView.KeyVisitor visitor) {
+    public List<KeyRange> claim(List<KeyRange> ranges) {
         if (shown instanceof LockedKeys locked) {
-            return locked.scan(range, costs, reserve, visitor);
+            return locked.claim(ranges);
         }
-        throw new FetchedKeys.NeedsLocks();
-    }
-
-    @Override
-    public long scannedBytes() {
-        return shown instanceof LockedKeys locked ? locked.scannedBytes() : 0;
+        throw new FetchedKeys.NeedsLocks(null, ranges);
     }
 
     @Override

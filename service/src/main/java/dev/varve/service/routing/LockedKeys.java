@@ -2,11 +2,7 @@ package dev.varve.service.routing;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.collections.StoredRows;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView.KeyVisitor;
+import dev.varve.commands.RangeSet;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RemoteKeys;
@@ -32,18 +28,6 @@ final class LockedKeys implements StoredKeys {
     /** So many short values are fetched from another node at once. */
     private static final int AHEAD_KEYS = 16;
 
-    /** Ends the operations, which must run again when a further key has been locked. */
-    static final class NotLocked extends Error {
-        private static final long serialVersionUID = 1L;
-
-        final byte[] key;
-
-        private NotLocked(byte[] key) {
-            super("a key was not locked", null, false, false);
-            this.key = key;
-        }
-    }
-
     /** A time at which the locks were held. Since then a writer may have kept a field from expiring. */
     final Times times;
 
@@ -51,7 +35,7 @@ final class LockedKeys implements StoredKeys {
     private final NavigableMap<byte[], @Nullable Stored> shown;
     private final List<KeyRange> ranges;
     private final ShardSnapshots snapshots;
-    private final RemoteKeys leaders;
+    private final RangeSet locked;
 
     /** The values that were last read ahead. */
     private final Map<byte[], @Nullable Stored> ahead = new TreeMap<>(Arrays::compareUnsigned);
@@ -64,20 +48,18 @@ final class LockedKeys implements StoredKeys {
      * @param shown the same keys as their locks have shown them
      * @param ranges the locked ranges, in order. Each lies in one shard
      * @param snapshots has a snapshot of each of the {@link #rangesToOpen}
-     * @param leaders scans the keys that were not locked
      */
     LockedKeys(
             List<byte[]> named,
             NavigableMap<byte[], @Nullable Stored> shown,
             List<KeyRange> ranges,
             ShardSnapshots snapshots,
-            RemoteKeys leaders,
             Times times) {
         this.named = named;
         this.shown = shown;
         this.ranges = ranges;
         this.snapshots = snapshots;
-        this.leaders = leaders;
+        this.locked = new RangeSet(ranges);
         this.times = times;
     }
 
@@ -97,11 +79,8 @@ final class LockedKeys implements StoredKeys {
     /** Returns {@link Stored#COLD} if only a snapshot knows the key. */
     private @Nullable Stored shown(byte[] key) {
         Stored found = shown.getOrDefault(key, Stored.COLD);
-        if (found != null
-                && found.isCold()
-                && !shown.containsKey(key)
-                && ranges.stream().noneMatch(range -> range.contains(key))) {
-            throw new NotLocked(key);
+        if (found != null && found.isCold() && !shown.containsKey(key) && !locked.contains(key)) {
+            throw new FetchedKeys.NeedsLocks(key, List.of());
         }
         return found;
     }
@@ -175,79 +154,20 @@ final class LockedKeys implements StoredKeys {
 
     // ---- Scans ----
 
+    /** See {@link dev.varve.service.SpanningKeys#claim}. */
+    List<KeyRange> claim(List<KeyRange> wanted) {
+        if (!wanted.stream().allMatch(locked::encloses)) {
+            throw new FetchedKeys.NeedsLocks(null, wanted);
+        }
+        List<KeyRange> shards = snapshots.ranges();
+        return wanted.stream()
+                .flatMap(range ->
+                        shards.stream().filter(range::overlaps).map(own -> Descriptor.intersection(range, own)))
+                .toList();
+    }
+
     @Override
     public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
-        return leaders.keys(range, order, readAhead);
-    }
-
-    /** See {@link RemoteKeys#scannedBytes}. */
-    long scannedBytes() {
-        return leaders.scannedBytes();
-    }
-
-    /**
-     * Visits the keys of a range in order. Locked keys are as the read sees them, and the others as their leaders have
-     * them now. Returns whether the visitor wants to go on.
-     *
-     * @param reserve see {@link RemoteKeys#scan}
-     */
-    boolean scan(KeyRange range, ReadCosts costs, Runnable reserve, KeyVisitor visitor) {
-        KeyRange rest = range;
-        for (KeyRange locked : ranges) {
-            KeyRange common = Descriptor.intersection(rest, locked);
-            if (!common.isEmpty()) {
-                if (!scanLeaders(rest.before(Descriptor.start(common)), costs, reserve, visitor)
-                        || !scanSnapshot(common, costs, visitor)) {
-                    return false;
-                } else if (common.end() == null) {
-                    return true;
-                }
-                rest = new KeyRange(common.end(), rest.end());
-            }
-        }
-        return scanLeaders(rest, costs, reserve, visitor);
-    }
-
-    private boolean scanSnapshot(KeyRange range, ReadCosts costs, KeyVisitor visitor) {
-        try (StoredCursor cursor = snapshots.keys(range, Order.ASCENDING, false).pausing()) {
-            while (StoredRows.next(cursor, costs)) {
-                if (!StoredRows.show(cursor, visitor)) {
-                    return false;
-                }
-            }
-            return true;
-        }
-    }
-
-    private boolean scanLeaders(KeyRange range, ReadCosts costs, Runnable reserve, KeyVisitor visitor) {
-        if (range.isEmpty()) {
-            return true;
-        }
-        NavigableMap<byte[], @Nullable Stored> locked = shownIn(range);
-        byte[] next = locked.isEmpty() ? null : locked.firstKey();
-        try (StoredCursor cursor = leaders.scan(range, reserve).pausing()) {
-            while (true) {
-                byte[] key = StoredRows.next(cursor, costs) ? cursor.key() : null;
-                while (next != null && (key == null || Arrays.compareUnsigned(next, key) <= 0)) {
-                    if (!visitLocked(next, visitor)) {
-                        return false;
-                    }
-                    next = locked.higherKey(next);
-                }
-                if (key == null) {
-                    return true;
-                } else if (!locked.containsKey(key) && !StoredRows.show(cursor, visitor)) {
-                    return false;
-                }
-            }
-        }
-    }
-
-    private boolean visitLocked(byte[] key, KeyVisitor visitor) {
-        return find(key, false) == null
-                || visitor.visit(key, () -> {
-                    Head head = Head.of(key(key, -1, false));
-                    return head == null ? KeyType.STRING : head.type();
-                });
+        return snapshots.keys(range, order, readAhead);
     }
 }

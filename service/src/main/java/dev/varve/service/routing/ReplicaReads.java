@@ -258,7 +258,7 @@ final class ReplicaReads {
     }
 
     /** Returns a failure as one that may pass if the locks have had a setback that is not final. */
-    static ServiceException afterSetback(ServiceException failure, LockSet locks) {
+    private static ServiceException afterSetback(ServiceException failure, LockSet locks) {
         Setback setback = locks.setback();
         return setback == null || setback.isFinal() ? failure : Retries.passing(failure);
     }

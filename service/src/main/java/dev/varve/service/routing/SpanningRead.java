@@ -3,10 +3,11 @@ package dev.varve.service.routing;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.RangeSet;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.ScanLimit;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockSet;
-import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.shards.TwoRounds;
 import dev.varve.commands.shards.TwoRounds.Mark;
 import dev.varve.commands.shards.TwoRounds.Shown;
@@ -68,6 +69,11 @@ final class SpanningRead implements ReadRouter.Spanning {
     /** The keys at which steps have stopped. */
     private final List<byte[]> met = new ArrayList<>(0);
 
+    /** The ranges at which steps have stopped, and how often they have. */
+    private final List<KeyRange> scanned = new ArrayList<>(0);
+
+    private int scanStops;
+
     /** Null once the read takes locks. */
     private FetchedKeys.@Nullable Names names;
 
@@ -122,7 +128,7 @@ final class SpanningRead implements ReadRouter.Spanning {
                     return apply(step, new FetchedKeys(wanted, found.get()));
                 }
             } catch (FetchedKeys.NeedsLocks stop) {
-                meet(stop.key);
+                meet(stop);
             } finally {
                 rounds.dropValues();
                 free.run();
@@ -134,15 +140,16 @@ final class SpanningRead implements ReadRouter.Spanning {
 
     /**
      * Locks the keys, opens snapshots, and lets each leader confirm and end its lock. Only then does the step run, so
-     * writers never wait for a client's script. If the step meets a further key, all that is repeated with more locks.
+     * writers never wait for a client's script. If the step meets a further key or range, all that is repeated with more locks.
      */
     private Runnable underLocks(ReadPool.Step step) {
         Retries retries = new Retries(reads, reading.terms);
         while (true) {
             retries.requireTime();
-            List<KeyRange> ranges = rangesToLock();
+            List<KeyRange> ranges = new RangeSet(Stream.concat(scanned.stream(), shardsToLock().stream())
+                            .toList())
+                    .ranges();
             List<byte[]> single = Stream.concat(named.stream(), met.stream()).toList();
-            LockSet scans = reads.locks().none(caller.tenant());
             try (LockSet locks = reads.replicas.lock(caller.tenant(), reading.terms, single, ranges);
                     ShardSnapshots snapshots = new ShardSnapshots(reads)) {
                 Runnable free = tryHold(locks.sizeBytes());
@@ -154,13 +161,8 @@ final class SpanningRead implements ReadRouter.Spanning {
                     List<KeyRange> cut = locks.shards().stream()
                             .flatMap(shard -> ShardReads.clip(ranges, shard.descriptor()).stream())
                             .toList();
-                    LockedKeys locked = new LockedKeys(
-                            locks.keys(),
-                            locks.shown(),
-                            cut,
-                            snapshots,
-                            new RemoteKeys(scans),
-                            reading.replica.times());
+                    LockedKeys locked =
+                            new LockedKeys(locks.keys(), locks.shown(), cut, snapshots, reading.replica.times());
                     reads.replicas.openAndConfirm(caller, locks, locked::rangesToOpen, 0, snapshots);
                     locks.shards().forEach(shard -> reads.shards.router().answered(shard.revision()));
                     // The shards may have seen a change of rights before this node has.
@@ -169,10 +171,10 @@ final class SpanningRead implements ReadRouter.Spanning {
                 } finally {
                     free.run();
                 }
-            } catch (LockedKeys.NotLocked stop) {
-                meet(stop.key);
+            } catch (FetchedKeys.NeedsLocks stop) {
+                meet(stop);
             } catch (StoreException | ServiceException e) {
-                ServiceException failure = ReplicaReads.afterSetback(ServiceException.ofFuture(e), scans);
+                ServiceException failure = ServiceException.ofFuture(e);
                 boolean hasExpired = failure.kind() == ServiceException.Kind.SNAPSHOT_EXPIRED;
                 retries.pauseOrThrow(hasExpired ? Retries.passing(failure) : failure);
             }
@@ -196,6 +198,16 @@ final class SpanningRead implements ReadRouter.Spanning {
         return bytes <= ReadCodec.FREE_BYTES ? () -> {} : reads.tryHold(caller.tenant(), bytes);
     }
 
+    private void meet(FetchedKeys.NeedsLocks stop) {
+        meet(stop.key);
+        if (!stop.ranges.isEmpty()) {
+            scanned.addAll(
+                    scanStops++ < ScanLimit.EXACT_CLAIMS_MAX
+                            ? stop.ranges
+                            : ReadableRanges.of(caller.current().user(), KeyRange.all()));
+        }
+    }
+
     /** Notes the key at which a step has stopped, unless it is null or was named. */
     private void meet(byte @Nullable [] key) {
         if (key != null && named.stream().noneMatch(each -> Arrays.equals(each, key))) {
@@ -208,7 +220,7 @@ final class SpanningRead implements ReadRouter.Spanning {
      * named their shards, and after three all shards. So such keys repeat a script at most three times. A shard that is
      * down is left out, since it must not fail a read that may never need it.
      */
-    private List<KeyRange> rangesToLock() {
+    private List<KeyRange> shardsToLock() {
         if (met.size() < 2) {
             return List.of();
         }
