@@ -77,7 +77,7 @@ public final class EntryJson {
         writeBytes(generator, KEY, KEY64, listed.key());
         switch (listed) {
             case Entry entry -> writeBytes(generator, VALUE, VALUE64, entry.value());
-            case CollectionPart part -> writeItems(generator, part);
+            case CollectionPart part -> writeItems(generator, part, JsonText::isBinary);
             case CollectionInfo collection -> {
                 generator.writeStringProperty(ItemsJson.TYPE, collection.type());
                 generator.writeNumberProperty(ItemsJson.SIZE, collection.size());
@@ -85,27 +85,31 @@ public final class EntryJson {
         }
     }
 
-    /** Writes the members of a part that follow its key. */
+    /** Writes the members of a part that follow its key, for a request. */
     static void writePart(JsonGenerator generator, CollectionPart part) {
-        writeItems(generator, part);
+        writeItems(generator, part, JsonText::isShorterInBase64);
         writeTtl(generator, part.ttl());
     }
 
-    private static void writeItems(JsonGenerator generator, CollectionPart part) {
+    private static void writeItems(JsonGenerator generator, CollectionPart part, Predicate<byte[]> inBase64) {
         generator.writeStringProperty(ItemsJson.TYPE, part.type());
         generator.writeNumberProperty(ItemsJson.PART, part.part());
         generator.writeArrayPropertyStart(ItemsJson.ITEMS);
-        part.items().forEach(item -> writeItem(generator, item));
+        part.items().forEach(item -> writeItem(generator, item, inBase64));
         generator.writeEndArray();
     }
 
     /** Writes an item of a collection: one string, or an array of several. */
     public static void writeItem(JsonGenerator generator, List<byte[]> item) {
+        writeItem(generator, item, JsonText::isBinary);
+    }
+
+    private static void writeItem(JsonGenerator generator, List<byte[]> item, Predicate<byte[]> inBase64) {
         if (item.size() != 1) {
             generator.writeStartArray();
         }
         for (byte[] string : item) {
-            String text = JsonText.isShorterInBase64(string) ? null : utf8(string);
+            String text = inBase64.test(string) ? null : utf8(string);
             if (text != null) {
                 generator.writeString(text);
             } else {
@@ -139,7 +143,7 @@ public final class EntryJson {
         generator.writeEndObject();
     }
 
-    /** Writes a member as text, or in base64 if it is no text or if that is shorter. Its name then ends in 64. */
+    /** Writes a member of a request: in base64 if it is no text or if that is shorter. Its name then ends in 64. */
     static void writeShort(JsonGenerator generator, String name, byte[] bytes) {
         String text = JsonText.isShorterInBase64(bytes) ? null : utf8(bytes);
         generator.writeStringProperty(

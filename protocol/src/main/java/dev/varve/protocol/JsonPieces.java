@@ -21,6 +21,9 @@ final class JsonPieces {
     /** The minimum free space in a buffer for {@link #drain} to make progress. The longest escape is shorter. */
     static final int ROOM_BYTES_MIN = 8;
 
+    /** The length of the escape of a control character that has no short one. */
+    private static final int LONG_ESCAPE_BYTES = 6;
+
     private static final VarHandle LONGS = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
     private static final long ONES = 0x0101010101010101L;
     private static final long HIGH_BITS = 0x8080808080808080L;
@@ -70,12 +73,12 @@ final class JsonPieces {
     }
 
     /**
-     * Like {@link #member}, but text is also encoded in base64 if that is shorter than its escapes.
+     * Like {@link #member}, but UTF-8 is also encoded in base64 if it {@linkplain JsonText#isBinary is binary}.
      *
      * @return false if the bytes are encoded in base64
      */
     boolean shortMember(byte[] text, byte[] binary, byte[] bytes) {
-        boolean isText = Utf8.isValid(bytes) && !isShorterInBase64(bytes);
+        boolean isText = Utf8.isValid(bytes) && !isBinary(bytes);
         literal(isText ? text : binary);
         content(isText, bytes);
         return isText;
@@ -92,21 +95,29 @@ final class JsonPieces {
         add(isText ? Coding.TEXT : Coding.BASE64, bytes);
     }
 
+    static boolean isBinary(byte[] text) {
+        return leftAfterControls(addedByBase64(text.length), text, text.length) < 0;
+    }
+
     static boolean isShorterInBase64(byte[] text) {
-        return leftAfterEscapes(addedByBase64(text.length), text, text.length) < 0;
+        return leftAfterEscapes(addedByBase64(text.length), text, text.length, 0) < 0;
     }
 
     static long addedByBase64(int length) {
         return (length + 2L) / 3 * 4 - length;
     }
 
-    /** Subtracts the bytes that escapes add to a text up to {@code end}. It stops once the result is negative. */
-    static long leftAfterEscapes(long spareBytes, byte[] text, int end) {
+    /** Subtracts the bytes that long escapes add to a text up to {@code end}. It stops once the result is negative. */
+    static long leftAfterControls(long spareBytes, byte[] text, int end) {
+        return leftAfterEscapes(spareBytes, text, end, LONG_ESCAPE_BYTES);
+    }
+
+    private static long leftAfterEscapes(long spareBytes, byte[] text, int end, int escapeBytesMin) {
         long left = spareBytes;
         int at = plainEnd(text, 0, end);
         while (at < end && left >= 0) {
             byte[] escape = ESCAPES[text[at] & 0xff];
-            left -= escape == null ? 0 : escape.length - 1;
+            left -= escape == null || escape.length < escapeBytesMin ? 0 : escape.length - 1;
             at = plainEnd(text, at + 1, end);
         }
         return left;

@@ -16,7 +16,7 @@ final class LongMember {
     private final byte[] binary;
     private final LongValue value;
 
-    /** How many more bytes the escapes may add before base64 is chosen. */
+    /** How many more bytes the escapes of control characters may add before base64 is chosen. */
     private long spareBytes;
 
     private boolean isChosen;
@@ -54,7 +54,7 @@ final class LongMember {
         byte[] piece = value.piece(offset, value.length());
         int end = offset + piece.length == value.length() ? piece.length : lastCharacter(piece);
         offset += end;
-        spareBytes = JsonPieces.leftAfterEscapes(spareBytes, piece, end);
+        spareBytes = JsonPieces.leftAfterControls(spareBytes, piece, end);
         isText = spareBytes >= 0 && Utf8.isValid(piece, 0, end);
         isChosen = !isText || offset == value.length();
         if (isChosen) {

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * A key, a prefix or a name in a report. Its JSON is a part of the enclosing object; for a field {@code key}:
  *
  * <ul>
- *   <li>{@code "key":"app/a"}, or {@code "key64":"/wA="} if it is not UTF-8 or is shorter in base64;
+ *   <li>{@code "key":"app/a"}, or {@code "key64":"/wA="} if it is not UTF-8 or {@linkplain JsonText#isBinary is binary};
  *   <li>also {@code "cut":true} if these are only its first bytes;
  *   <li>only {@code "hidden":true} if the user may not read it.
  * </ul>
@@ -89,7 +89,7 @@ public final class ShownKey {
             return;
         }
         String text = Utf8.decode(bytes);
-        if (text == null || JsonText.isShorterInBase64(bytes)) {
+        if (text == null || JsonText.isBinary(bytes)) {
             json.text(name + "64", Base64.getEncoder().encodeToString(bytes));
         } else {
             json.text(name, text);

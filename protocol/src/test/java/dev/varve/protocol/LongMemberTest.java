@@ -37,10 +37,11 @@ class LongMemberTest {
     }
 
     @Test
-    void theEscapesOfAllPiecesCountForTheShorterForm() {
+    void theControlCharactersOfAllPiecesCountForBase64() {
         assertSameJson(new byte[0]);
-        assertSameJson(("aa\n".repeat(PIECE / 2) + "aa\n").getBytes(UTF_8));
-        assertSameJson(("aa\n".repeat(PIECE / 2) + "a\n\n").getBytes(UTF_8));
+        assertSameJson(("fourteen bytes\0".repeat(PIECE / 10) + "fourteen bytes\0").getBytes(UTF_8));
+        assertSameJson(("fourteen bytes\0".repeat(PIECE / 10) + "fourteen byte\0\0").getBytes(UTF_8));
+        assertSameJson("\"\\\n".repeat(PIECE).getBytes(UTF_8));
     }
 
     @Test

@@ -4,6 +4,7 @@ import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Listed;
+import dev.varve.protocol.JsonText;
 import dev.varve.transfer.Expires;
 import dev.varve.transfer.PartFile;
 import dev.varve.transfer.exporter.Sink;
@@ -85,7 +86,7 @@ public final class NdjsonSink implements Sink {
         writing = true;
         isEmpty = false;
         generator.writeStartObject();
-        if (listed instanceof Entry entry && isShorterInBase64(entry.value())) {
+        if (listed instanceof Entry entry && JsonText.isBinary(entry.value())) {
             writeBase64(entry);
         } else {
             EntryJson.writeContents(generator, listed);
@@ -96,19 +97,6 @@ public final class NdjsonSink implements Sink {
         generator.writeEndObject();
         generator.writeRaw('\n');
         writing = false;
-    }
-
-    /** Whether JSON would need more characters for the text, as each control character takes six. */
-    private static boolean isShorterInBase64(byte[] value) {
-        long escapes = 0;
-        for (byte b : value) {
-            if (b >= 0 && b < ' ') {
-                escapes += b == '\n' || b == '\r' || b == '\t' || b == '\b' || b == '\f' ? 1 : 5;
-            } else if (b == '"' || b == '\\') {
-                escapes++;
-            }
-        }
-        return value.length + escapes > (value.length + 2L) / 3 * 4 + "64".length();
     }
 
     private void writeBase64(Entry entry) {
