@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  *     entry, and a command waits only for commands that entered earlier. The earliest one waits for no other command,
  *     only for reads and commits, which finish on their own.
  * </ul>
+ *
+ * <p>A command that scans enters its queues only when the last earlier scan of these keys has left, and holds nothing
+ * until then. So thousands of scans form one line, not a link for each pair, and other writes get a turn between two.
  *
  * <h2>Claims</h2>
  *
@@ -65,11 +69,14 @@ final class Overlay {
     /** Waiting commands that have ranges, in order of arrival. */
     private final List<PendingCommand> withRanges = new ArrayList<>();
 
+    /** Waiting commands that have claimed ranges for a scan, in order of arrival. */
+    private final SequencedSet<PendingCommand> scans = new LinkedHashSet<>();
+
     /** The commands whose claims have a key, or block a command. */
     private final List<PendingCommand> claimants = new ArrayList<>();
 
     /** All waiting commands, in the order of their entry. Some name no key. */
-    private final Set<PendingCommand> waiting = new LinkedHashSet<>();
+    private final SequencedSet<PendingCommand> waiting = new LinkedHashSet<>();
 
     /**
      * Lets a run use a key: copies the newest pending write of the key into it. Returns false if another command is
@@ -387,8 +394,32 @@ final class Overlay {
                 .toList();
     }
 
-    /** Queues a command on every key that it names or has used. */
+    /** Queues a command on every key that it names or has used, or behind an earlier scan. */
     void enqueue(PendingCommand command) {
+        PendingCommand earlier = command.claimStops == 0 ? null : joinScans(command);
+        if (earlier == null) {
+            enterQueues(command);
+        } else {
+            command.earlierScan = earlier;
+            earlier.addBlocked(command);
+            command.behind++;
+        }
+        command.waiting = true;
+        waiting.add(command);
+    }
+
+    /** Adds a scan, and returns the last other one whose ranges it meets; or null. */
+    private @Nullable PendingCommand joinScans(PendingCommand command) {
+        RangeSet own = new RangeSet(command.ranges);
+        PendingCommand last = scans.reversed().stream()
+                .filter(other -> other.ranges.stream().anyMatch(own::overlaps))
+                .findFirst()
+                .orElse(null);
+        scans.add(command);
+        return last;
+    }
+
+    private void enterQueues(PendingCommand command) {
         List<HeldKey> named = command.keys();
         List<HeldKey> queuedOn = new ArrayList<>();
         named.forEach(key -> enqueue(command, key, queuedOn));
@@ -406,8 +437,6 @@ final class Overlay {
             withRanges.add(command);
         }
         command.queuedOn = queuedOn;
-        command.waiting = true;
-        waiting.add(command);
     }
 
     private void enqueue(PendingCommand command, HeldKey key, List<HeldKey> queuedOn) {
@@ -444,6 +473,9 @@ final class Overlay {
         }
         command.queuedOn = first;
         command.behind = 0;
+        if (command.earlierScan != null) {
+            command.earlierScan.blocked.remove(command);
+        }
         for (PendingCommand other : withRanges) {
             if (!other.blocked.isEmpty()) {
                 other.blocked.remove(command);
@@ -483,13 +515,19 @@ final class Overlay {
                 ready.add(next);
             }
         }
+        if (!command.ranges.isEmpty()) {
+            withRanges.remove(command);
+            scans.remove(command);
+        }
         for (PendingCommand next : command.blocked) {
+            if (next.earlierScan != null) {
+                next.earlierScan = null;
+                enterQueues(next);
+                waiting.addLast(next);
+            }
             if (--next.behind == 0) {
                 ready.add(next);
             }
-        }
-        if (!command.ranges.isEmpty()) {
-            withRanges.remove(command);
         }
         waiting.remove(command);
         endWait(command);
@@ -499,6 +537,7 @@ final class Overlay {
         command.waiting = false;
         command.queuedOn = List.of();
         command.blocked = List.of();
+        command.earlierScan = null;
         command.claims = null;
     }
 
@@ -512,6 +551,7 @@ final class Overlay {
         }
         waiting.clear();
         withRanges.clear();
+        scans.clear();
         claimants.clear();
         removers.clear();
         deferred.clear();

@@ -507,7 +507,9 @@ final class Participant {
                 "a key is locked by a write across shards, whose outcome shard " + lock.attempt.home()
                         + " has not reported for more than two seconds; nothing was written. Try again when that shard"
                         + " has a leader (`varve shards list`)");
-        waiters.forEach(waiter -> steps.refuse(waiter, stalled));
+        for (; !waiters.isEmpty(); waiters = steps.overlay().waitingFor(lock.holder)) { // A scan lets the next one in.
+            waiters.forEach(waiter -> steps.refuse(waiter, stalled));
+        }
         HeldLock.take(lock.watchers).forEach(watcher -> watcher.accept(stalled));
     }
 

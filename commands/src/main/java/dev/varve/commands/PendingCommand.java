@@ -126,6 +126,10 @@ final class PendingCommand implements WriteCallback {
     /** Later commands that name a key in the ranges of this one; empty if it is not waiting. */
     List<PendingCommand> blocked = List.of();
 
+    /** The earlier scan after which the command enters its queues; null once it has. See {@link Overlay}. */
+    @Nullable
+    PendingCommand earlierScan;
+
     /** The further keys of a slow run that uses many; null if the command has none. */
     @Nullable
     KeyClaims claims;

@@ -14,6 +14,7 @@ import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -151,6 +152,22 @@ final class ScanClaimTest {
 
         assertThat(buyer.given).isTrue();
         assertThat(found).containsExactly("seat1");
+    }
+
+    @Test
+    void aWriteWaitsForOneOfManyScans() {
+        List<Answer> scans = IntStream.range(0, 300)
+                .mapToObj(i -> script(
+                        "seat" + i,
+                        view -> view.put(
+                                bytes("seat" + i), bytes("" + scan(view, "seat").size()), 0)))
+                .toList();
+        Answer put = submit(Commands.put(bytes("seat299"), ONE));
+        settle();
+
+        assertThat(put.committed).isEqualTo(2);
+        assertThat(scans).map(scan -> scan.committed).isSorted().doesNotContain(-1L, 0L);
+        assertThat(found).hasSize(300);
     }
 
     @Test

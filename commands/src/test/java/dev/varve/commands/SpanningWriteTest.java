@@ -701,6 +701,20 @@ class SpanningWriteTest {
     }
 
     @Test
+    void allScansFailSoonBehindAPreparedRowWithoutAnOutcome() {
+        cluster.dropped = (_, request) -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask;
+        write(puts("a", "q"));
+        List<Answer> answers = IntStream.range(0, 50)
+                .mapToObj(i -> send(Commands.transact(
+                        new Script("r" + i, view -> scan(view, KeyRange.atLeast(bytes("p")), 1)))))
+                .toList();
+
+        cluster.runFor(2600);
+
+        assertThat(answers).allMatch(answer -> failure(answer).kind() == StoreException.Kind.BLOCKED);
+    }
+
+    @Test
     void aScanWithoutALockWaitsForPreparedRows() {
         cluster.dropped = (_, request) -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask;
         write(puts("a", "q"));
