@@ -7,20 +7,28 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * Measures the times of calls and checks the revisions in their responses. A write must have a higher revision than
  * every call that ended before it began. A read must have at least that revision. So a stale read is detected even if
- * it returns the right value. Thread-safe.
+ * it returns the right value. With shards, a read may have the revision of an idle shard, so only writes are
+ * compared with each other. Thread-safe.
  */
 public final class Recorder {
 
-    /** With shards most calls are reversals, since each shard counts its own revisions. */
+    /** Further reversals are not kept. */
     private static final int REVERSALS_MAX = 100;
 
     private final Ticker ticker;
+    private final boolean comparesReads;
     private final long originNanos;
     private final AtomicLong highestEnded = new AtomicLong();
     private final ConcurrentLinkedQueue<String> reversals = new ConcurrentLinkedQueue<>();
 
     public Recorder(Ticker ticker) {
+        this(ticker, true);
+    }
+
+    /** @param comparesReads false to check only the revisions of writes */
+    public Recorder(Ticker ticker, boolean comparesReads) {
         this.ticker = ticker;
+        this.comparesReads = comparesReads;
         this.originNanos = ticker.nanos();
     }
 
@@ -46,7 +54,7 @@ public final class Recorder {
          */
         public Call end(Outcome outcome, long revision) {
             Call call = new Call(client, operation, outcome, beginNanos, nanos(), revision);
-            if (revision > 0) {
+            if (revision > 0 && (comparesReads || !operation.kind().reads())) {
                 boolean isLow = operation.kind().reads() ? revision < floor : revision <= floor;
                 if (isLow && reversals.size() < REVERSALS_MAX) {
                     reversals.add(call + ", although revision " + floor + " had been seen before it began");

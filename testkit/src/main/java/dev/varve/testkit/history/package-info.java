@@ -14,7 +14,11 @@
  * Verdict verdict = LinearizabilityChecker.withDefaults().check(calls);
  * }
  *
- * <p>Threads: the recorder is thread-safe. All other objects are immutable or belong to one thread.
+ * <p>Commands on several keys have checkers of their own: {@link dev.varve.testkit.history.SerializabilityChecker} for
+ * named keys, and {@link dev.varve.testkit.history.ScanChecker} for scans and counts. A
+ * {@link dev.varve.testkit.history.WriteSequence} compares watches and snapshots with real time.
+ *
+ * <p>Threads: the recorder and the sequence are thread-safe. All other objects are immutable or belong to one thread.
  */
 @NullMarked
 package dev.varve.testkit.history;

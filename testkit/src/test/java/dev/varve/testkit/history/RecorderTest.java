@@ -34,6 +34,17 @@ class RecorderTest {
     }
 
     @Test
+    void withShardsOnlyWritesMustHaveAscendingRevisions() {
+        Recorder sharded = new Recorder(clock::incrementAndGet, false);
+        sharded.begin(1, Operation.put("a", "v")).end(Outcome.done(), 7);
+        sharded.begin(2, Operation.get("z")).end(Outcome.found(List.of("v")), 3);
+        sharded.begin(2, Operation.put("z", "w")).end(Outcome.done(), 9);
+        assertThat(sharded.reversals()).isEmpty();
+        sharded.begin(1, Operation.put("a", "x")).end(Outcome.done(), 8);
+        assertThat(sharded.reversals()).singleElement().asString().contains("revision 9 had been seen");
+    }
+
+    @Test
     void callsAtOneTimeMayHaveTheirRevisionsInAnyOrder() {
         Recorder.Begun read = recorder.begin(1, Operation.get("k"));
         recorder.begin(2, Operation.put("k", "v")).end(Outcome.done(), 7);
