@@ -20,6 +20,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +37,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends each write to the leader of its home: {@code docs/architecture-shards.md}. It has one {@link CommandRouter} for
  * each shard, whether this node has a replica or not. A write whose home has moved goes on to the next router under the
- * same name. {@link RootDrain} and {@link HomeOrder} keep the order meanwhile.
+ * same name. {@link RootDrain} and {@link HomeOrder} keep the order meanwhile. The {@link RevisionClock} makes the
+ * revisions of the writes agree with real time.
  *
  * <p>Until the cluster is sharded, this object sends nothing and sets no timer. Thread-safe, and never blocks.
  */
@@ -53,6 +55,7 @@ public final class ShardRouter {
     private final Shards shards;
     private final ShardHost host;
     private final Ticker ticker;
+    private final RevisionClock clock;
     private final ShardLeaders leaders;
     private final LeaderCalls calls;
     private final HomeOrder order = new HomeOrder(this::shardWith);
@@ -87,16 +90,15 @@ public final class ShardRouter {
     }
 
     /** Must be called before the first replica starts. */
-    ShardRouter(Shards shards, ShardHost host, Ticker ticker, Executor waitingThreads, int readThreads) {
+    ShardRouter(Shards shards, ShardHost host, Environment environment, Executor waitingThreads, int readThreads) {
         this.shards = shards;
         this.host = host;
-        this.ticker = ticker;
+        this.ticker = environment.ticker();
+        this.clock = ClockHost.serve(host, environment);
         this.leaders = new ShardLeaders(host, this::nodes, ticker, this::leaderChanged);
         this.calls = new LeaderCalls(shards, host, leaders, ticker, waitingThreads, readThreads);
         this.drain = new RootDrain<>(
-                () -> root().requests().router().hasUnanswered(),
-                task -> calls.later(task, DRAIN_MILLIS),
-                order::submit);
+                () -> root().requests().router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), this::begin);
         host.findLeadersBy(this::knowsLeader, this::leader, this::doubt);
         shards.onChange(this::dropGone);
         host.listen(new ShardHost.Listener() {
@@ -107,6 +109,7 @@ public final class ShardRouter {
                     rootStarted(replica);
                 } else {
                     ShardLeaders.answerFor(replica);
+                    replica.requests().stampBy(clock::micros);
                 }
             }
 
@@ -194,6 +197,18 @@ public final class ShardRouter {
         }
     }
 
+    private void begin(Write write) {
+        if (root().replica.level() >= ClusterLevel.VERSION_0_7) {
+            clock.start();
+        }
+        clock.beforeWrite(() -> order.submit(write));
+    }
+
+    /** Returns the revision that a write must exceed. */
+    private long floor() {
+        return Math.max(floor.get(), clock.floor());
+    }
+
     /** Returns the highest revision that a client has got from this node. */
     public long answered() {
         return floor.get();
@@ -255,13 +270,14 @@ public final class ShardRouter {
             if (ended.getAndSet(true)) {
                 return;
             }
-            switch (outcome) {
-                case Outcome.Committed committed -> answered(committed.revision());
-                case Outcome.ConditionFailed unmet -> answered(unmet.keyRevision());
-                case Outcome.Failed _ -> {}
-            }
+            long revision = switch (outcome) {
+                case Outcome.Committed committed -> committed.revision();
+                case Outcome.ConditionFailed unmet -> unmet.keyRevision();
+                case Outcome.Failed _ -> 0;
+            };
+            answered(revision);
             order.ended(this);
-            callback.accept(outcome);
+            clock.beforeAnswer(revision, () -> callback.accept(outcome));
         }
     }
 
@@ -327,8 +343,8 @@ public final class ShardRouter {
     private Lane newLane(int shard) {
         Root latest = root();
         RaftTransport transport = host.transport(shard);
-        CommandRouter router =
-                latest.requests().routerOfShard(new ShardRoute(shard, host, latest.writeBytesMax, leaders, floor::get));
+        CommandRouter router = latest.requests()
+                .routerOfShard(new ShardRoute(shard, host, latest.writeBytesMax, leaders, this::floor));
         router.handOverTo(new Successor(shard));
         return new Lane(transport, router, new AppliedQuestions(host.peers(), transport, () -> others(shard)));
     }

@@ -51,7 +51,7 @@ public final class Shards {
         keeper.onChange(() -> newShards.observe(keeper.catalogue().jobs()));
         keeper.follow(host);
         load.serve(host, environment.ticker()::nanos);
-        ShardRouter router = new ShardRouter(this, host, environment.ticker(), waiting, threads);
+        ShardRouter router = new ShardRouter(this, host, environment, waiting, threads);
         this.node = new Node(host, environment, blocking, router);
         this.admin = ShardAdmin.start(host, keeper, router.calls(), environment, zone, listener);
     }

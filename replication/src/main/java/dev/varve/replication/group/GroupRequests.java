@@ -301,6 +301,11 @@ public final class GroupRequests {
         }
     }
 
+    /** See {@link ReplicaNode#stampBy}. */
+    public void stampBy(LongSupplier clock) {
+        replica.stampBy(clock);
+    }
+
     /** Returns whether this node's store is new enough now; see {@link Replica#isCurrent}. */
     public boolean isCurrent(Consistency consistency) {
         return consistency == Consistency.STALE || (consistency == Consistency.LEASE && replica.isCurrentByLease());

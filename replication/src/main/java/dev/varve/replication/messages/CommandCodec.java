@@ -204,7 +204,8 @@ public final class CommandCodec {
         return new RequestId(origin, in.shortBytes(), in.shortBytes());
     }
 
-    static long revision(BodyReader in) {
+    /** Reads a revision, and refuses one that no log could continue from. */
+    public static long revision(BodyReader in) {
         long revision = in.i64();
         if (revision < 0 || revision > REVISION_MAX) {
             throw new IllegalArgumentException("a revision in a message is " + revision);

@@ -149,8 +149,11 @@ public final class MessageIds {
     /** Makes a replica keep such revisions for a watch that is behind. */
     public static final int FEED_HOLD = 124;
 
+    /** Exchanges the clocks from which the revisions of shards are taken. */
+    public static final int CLOCK = 125;
+
     /** The highest number that a node answers, which it reports in its status. */
-    public static final int NEWEST = FEED_HOLD;
+    public static final int NEWEST = CLOCK;
 
     private MessageIds() {}
 

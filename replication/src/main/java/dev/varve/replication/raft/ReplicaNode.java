@@ -49,6 +49,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -122,6 +123,8 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** The time of the last entry that was proposed, or that the log had when this node began to lead. */
     private volatile long stampedMicros;
+
+    private volatile LongSupplier revisionClock = () -> 0;
 
     /** How many parts of a large write were proposed since the last other entry. Guarded by {@link #stamping}. */
     private int proposedParts;
@@ -607,7 +610,9 @@ public final class ReplicaNode implements AutoCloseable {
             long floor = callback.floor();
             RevisionFrame stamp = part == WriteParts.NONE && (floor > 0 || state.isSharded())
                     ? new RevisionFrame(
-                            Math.max(callback.followsClock() ? time : 0, floor + 1), callback.settledLimit())
+                            Math.max(
+                                    callback.followsClock() ? Math.max(time, revisionClock.getAsLong()) : 0, floor + 1),
+                            callback.settledLimit())
                     : null;
             ByteBuffer data = RaftEntries.takeOver(time, stamp, writes, jump.payload());
             Task task =
@@ -621,6 +626,11 @@ public final class ReplicaNode implements AutoCloseable {
         } finally {
             stamping.unlock();
         }
+    }
+
+    /** Lets the revisions of a shard follow a clock, in microseconds, wherever that is ahead of their cluster time. */
+    public void stampBy(LongSupplier clock) {
+        revisionClock = clock;
     }
 
     private ByteBuffer standIn(ByteBuffer data, ClientProposal proposal) {
