@@ -273,6 +273,25 @@ class ShardedMergeFeedsTest {
         return healed;
     }
 
+    private static void loseAnswersToPrepares(RaftTransport transport, AtomicBoolean healed) {
+        CallHandler usual = requireNonNull(transport.ownHandler(MessageIds.SHARD_CALL));
+        transport.handle(MessageIds.SHARD_CALL, (from, body, reply) -> {
+            CallHandler.Reply lost = new CallHandler.Reply() {
+                @Override
+                public void answer(byte[] answer) {
+                    fail("lost");
+                }
+
+                @Override
+                public void fail(String why) {
+                    reply.fail(why);
+                }
+            };
+            boolean isLost = !healed.get() && ShardCodec.decodeRequest(body) instanceof ShardRequest.Prepare;
+            usual.handle(from, body, isLost ? lost : reply);
+        });
+    }
+
     @Test
     @Order(1)
     void readersMissAndRepeatNothingWhileOneBoundaryIsMergedTwice() throws Exception {
@@ -390,8 +409,32 @@ class ShardedMergeFeedsTest {
         await(job, Job.Step.DONE);
     }
 
+    /** It lasts for more heartbeats than a watch or a subscriber would wait for a leader. */
     @Test
-    @Order(5) // The last one, since the setting stays.
+    @Order(5)
+    void aMergeThatFreezesItsSourceForLongEndsNoReader() throws IOException {
+        List<Readers> all = readers();
+        AtomicBoolean healed =
+                lose(request -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask);
+        for (String half : HALVES) {
+            loseAnswersToPrepares(leader(cluster.shardOf(half)).transport(), healed);
+        }
+        Job job = beginMerge();
+        ShardReplica frozen = leader(job.partner());
+        until("the source is frozen", () -> frozen.shardView().prepared().frozen() != null);
+
+        for (int heartbeats = 0; heartbeats < 14; heartbeats++) {
+            assertThat(all.getFirst().watch.line()).doesNotContain("\"end\"");
+        }
+        assertThat(leader(job.shard()).shardView().descriptor().isRetired()).isFalse();
+        healed.set(true);
+
+        await(job, Job.Step.DONE);
+        assertGotAll(all);
+    }
+
+    @Test
+    @Order(6) // The last one, since the setting stays.
     void aPositionInAGoneParentIsCompacted() throws IOException {
         List<Readers> all = readers();
         writeBoth(redis("a"));

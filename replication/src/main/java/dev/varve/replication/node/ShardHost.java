@@ -164,6 +164,11 @@ public final class ShardHost {
         return node.options().node();
     }
 
+    /** Returns the election timeout of this node. */
+    public int electionMillis() {
+        return node.options().electionMillis();
+    }
+
     /** Returns whether this node has applied the split that enables shards, or has a replica of a shard. */
     public boolean isSharded() {
         return sharded;

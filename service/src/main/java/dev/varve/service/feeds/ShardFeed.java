@@ -22,9 +22,8 @@ import org.slf4j.LoggerFactory;
  * <p>Where the shard does not have all these keys, the feed closes itself. Feeds of the children, of the parents, or
  * of the merged shard take its place among its {@link ShardFeeds}.
  *
- * <p>A feed does not read the frozen source of a merge, and waits for its finish or abort. If that takes longer than
- * {@link #PAGELESS_SECONDS_MAX} seconds, the feed fails, even if the merged shard already serves. A feed also waits
- * while its replica has a later change of users than this node.
+ * <p>A feed does not read the frozen source of a merge, and waits for its finish or abort. It does so even if the
+ * merged shard already serves. A feed also waits while its replica has a later change of users than this node.
  *
  * <p>One thread at a time uses a feed. Only {@link #refresh} and {@link #next} wait for the disk, and neither waits for
  * another node.
@@ -43,7 +42,7 @@ public final class ShardFeed implements AutoCloseable {
     private static final int DOUBTS_MAX = 40;
 
     /** A feed fails when no replica has sent it a page for so long. Its readers notice a missing leader earlier. */
-    private static final int PAGELESS_SECONDS_MAX = 15;
+    private static final Duration PAGELESS_MAX = Duration.ofSeconds(15);
 
     /** It must also have asked so often, since a slow reader asks rarely. */
     private static final int PAGELESS_CALLS_MIN = 3;
@@ -78,6 +77,7 @@ public final class ShardFeed implements AutoCloseable {
     private int pagelessCalls;
 
     private long pagelessNanos;
+    private final Silence silence;
 
     /** The size of a record that did not fit into the last page. */
     private int neededBytes;
@@ -96,6 +96,7 @@ public final class ShardFeed implements AutoCloseable {
     ShardFeed(ShardFeeds owner, int shard, KeyRange keys, long position, long part, long settled) {
         this.owner = owner;
         this.logs = owner.logs;
+        this.silence = logs.silence(PAGELESS_MAX);
         this.shard = shard;
         this.keys = keys;
         this.position = position;
@@ -317,7 +318,8 @@ public final class ShardFeed implements AutoCloseable {
             return;
         }
         long oldest = failure.oldest;
-        if (oldest != Long.MAX_VALUE && (failure.isCompacted || ++doubts > DOUBTS_MAX)) {
+        boolean isHeld = logs.isHeldByJob(shard);
+        if (oldest != Long.MAX_VALUE && (failure.isCompacted || (!isHeld && ++doubts > DOUBTS_MAX))) {
             throw ServiceException.compacted(
                     "no replica of shard " + shard + " has the changes after revision " + position
                             + " in its log; the oldest possible position is " + oldest,
@@ -325,11 +327,10 @@ public final class ShardFeed implements AutoCloseable {
         }
         long now = logs.nanos();
         pagelessNanos = pagelessCalls++ == 0 ? now : pagelessNanos;
-        if (pagelessCalls >= PAGELESS_CALLS_MIN
-                && TimeUnit.NANOSECONDS.toSeconds(now - pagelessNanos) >= PAGELESS_SECONDS_MAX) {
+        if (silence.isTooLong(pagelessNanos, now, isHeld) && pagelessCalls >= PAGELESS_CALLS_MIN) {
             throw new ServiceException(
                     ServiceException.Kind.NO_LEADER,
-                    "no replica of shard " + shard + " has sent its changes for " + PAGELESS_SECONDS_MAX
+                    "no replica of shard " + shard + " has sent its changes for " + silence.limitSeconds()
                             + " s. Try again, or use a node with a replica");
         }
     }

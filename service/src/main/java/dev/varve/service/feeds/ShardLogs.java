@@ -12,12 +12,14 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -166,6 +168,24 @@ public final class ShardLogs {
     /** Returns whether the replicas of a retired shard are deleted, with its log. */
     boolean isGone(int shard) {
         return shards.map().catalogue().isGone(shard);
+    }
+
+    /** Returns the judge of one reader's silences, with the limit that it has at the default election timeout. */
+    public Silence silence(Duration usual) {
+        return new Silence(usual, host == null ? 0 : host.electionMillis());
+    }
+
+    /**
+     * Returns whether a split, merge or move may keep a shard from answering now. The source of a merge may stay frozen
+     * after its job. A node that has lost the root's leader does not know the jobs, and may be cut off.
+     */
+    public boolean isHeldByJob(int shard) {
+        ShardReplica root = host == null ? null : host.replica(Descriptor.ROOT);
+        if (root == null || !root.isServing()) {
+            return false;
+        }
+        Catalogue catalogue = shards.map().catalogue();
+        return catalogue.isRetired(shard) || catalogue.jobs().stream().anyMatch(job -> job.mayHold(shard));
     }
 
     /** Removes the entries of gone shards from a concurrent map, from now on. */

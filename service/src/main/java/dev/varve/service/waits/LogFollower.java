@@ -8,6 +8,7 @@ import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardFeeds;
 import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.Silence;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteVisitor;
@@ -37,8 +38,8 @@ import org.slf4j.LoggerFactory;
  */
 final class LogFollower implements AutoCloseable {
 
-    /** How long the node may be without a leader before the listener is notified. */
-    static final long SILENCE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
+    /** How long the node may be without a leader before the listener is notified; see {@link Silence}. */
+    private static final Duration SILENCE_MAX = Duration.ofSeconds(10);
 
     private static final Logger logger = LoggerFactory.getLogger(LogFollower.class);
     private static final Duration LONGEST_WAIT = Duration.ofMillis(250);
@@ -73,7 +74,7 @@ final class LogFollower implements AutoCloseable {
         /** Writes of some keys may have been missed, for example because a checkpoint has replaced the store. */
         void skipped(KeyRange keys);
 
-        /** No leader has confirmed for {@link #SILENCE_NANOS_MAX} that this node gets the writes of some keys. */
+        /** No leader has confirmed for {@link #silenceNanosMax} that this node gets the writes of some keys. */
         void cutOff(KeyRange keys, ServiceException failure);
 
         /** The writes and the tasks of a round are done. */
@@ -88,7 +89,8 @@ final class LogFollower implements AutoCloseable {
             Consumer<@Nullable ServiceException> task) {}
 
     /** The questions to the leader of some keys. */
-    private static final class Contact {
+    private final class Contact {
+        final Silence silence = logs.silence(SILENCE_MAX);
         boolean asking;
 
         /** When the first of the questions began that have failed in a row; null if the last one has not. */
@@ -124,6 +126,11 @@ final class LogFollower implements AutoCloseable {
 
     private Stream<KeyRange> wanted() {
         return Stream.concat(listener.keys(), awaited.stream().flatMap(each -> each.keys.stream()));
+    }
+
+    /** Returns how long the node may be without a leader. */
+    long silenceNanosMax() {
+        return logs.silence(SILENCE_MAX).limitNanos();
     }
 
     /** Runs a task in the next round. */
@@ -349,13 +356,13 @@ final class LogFollower implements AutoCloseable {
             contact.asking = false;
             long since = contact.silentSinceNanos == null ? now : contact.silentSinceNanos;
             contact.silentSinceNanos = failure == null ? null : since;
-            if (failure != null && logs.nanos() - since >= SILENCE_NANOS_MAX) {
+            if (failure != null && contact.silence.isTooLong(since, logs.nanos(), isHeldByJob(keys))) {
                 listener.cutOff(
                         keys,
                         new ServiceException(
                                 ServiceException.Kind.NO_LEADER,
-                                "this node has had no leader for 10 s, or is that far behind it. Connect to another"
-                                        + " node"));
+                                "this node has had no leader for " + contact.silence.limitSeconds()
+                                        + " s, or is that far behind it. Connect to another node"));
             }
         };
         if (logs.isSharded()) { // Unlike a client's question, this one must not make the feed wanted.
@@ -364,6 +371,10 @@ final class LogFollower implements AutoCloseable {
         } else {
             whenCurrent(() -> List.of(keys), SECOND_NANOS, answered);
         }
+    }
+
+    private boolean isHeldByJob(KeyRange keys) {
+        return logs.isSharded() && logs.shardsIn(keys).stream().anyMatch(shard -> logs.isHeldByJob(shard.id()));
     }
 
     private static void guard(Runnable task) {

@@ -225,7 +225,7 @@ public final class Waiters implements AutoCloseable {
         if (logs.isSharded()) {
             wait.keys().forEach(follower::follow);
         }
-        wait.lookUntilNanos = logs.nanos() + LogFollower.SILENCE_NANOS_MAX;
+        wait.lookUntilNanos = logs.nanos() + follower.silenceNanosMax();
         afterServing.add(() -> confirm(wait));
     }
 
@@ -363,7 +363,7 @@ public final class Waiters implements AutoCloseable {
         if (!wait.asleep || (wait.begun && !wait.expired)) {
             return;
         }
-        follower.whenCurrent(wait::keys, wait.expired ? CONFIRMATION_NANOS : LogFollower.SILENCE_NANOS_MAX, failure -> {
+        follower.whenCurrent(wait::keys, wait.expired ? CONFIRMATION_NANOS : follower.silenceNanosMax(), failure -> {
             if (failure == null) {
                 afterServing.add(() -> settle(wait));
             } else {

@@ -6,8 +6,10 @@ import dev.varve.commands.shards.Outage;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.Silence;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -28,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaderContact {
 
-    /** A watch ends after this time without a successful round. An election usually takes less. */
-    private static final long SILENCE_NANOS_MAX = TimeUnit.SECONDS.toNanos(4);
+    /** A watch ends after this time without a successful round. {@link Silence} adds to it. */
+    private static final Duration SILENCE_MAX = Duration.ofSeconds(4);
 
     /** How long a new watch waits for a leader. The client can then try another node. */
     static final long OPEN_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
@@ -39,11 +41,13 @@ final class LeaderContact {
 
     private final ShardLogs logs;
     private final ServedStore served;
-    private final Rounds ofRoot = new Rounds(NEVER);
+    private final Rounds ofRoot;
     private final Map<Integer, Rounds> ofShards = new ConcurrentHashMap<>();
 
     /** The rounds of one group. */
-    private static final class Rounds {
+    private final class Rounds {
+
+        final Silence silence = logs.silence(SILENCE_MAX);
 
         /** When the last round began. */
         final AtomicLong askedNanos = new AtomicLong(NEVER);
@@ -68,8 +72,10 @@ final class LeaderContact {
         }
 
         void requireRecent(int shard, long openedNanos, long nowNanos) {
-            if (isOlder(openedNanos, nowNanos, SILENCE_NANOS_MAX)
-                    && isOlder(confirmedNanos.get(), nowNanos, SILENCE_NANOS_MAX)) {
+            long confirmed = confirmedNanos.get();
+            long sinceNanos = isOlder(confirmed, openedNanos, 0) ? openedNanos : confirmed;
+            if (isOlder(sinceNanos, nowNanos, 2 * ROUND_INTERVAL_NANOS)
+                    && silence.isTooLong(sinceNanos, nowNanos, logs.isHeldByJob(shard))) {
                 throw new ServiceException(
                         ServiceException.Kind.NO_LEADER,
                         shard == Descriptor.ROOT
@@ -82,6 +88,7 @@ final class LeaderContact {
     LeaderContact(ShardLogs logs) {
         this.logs = logs;
         this.served = logs.served();
+        this.ofRoot = new Rounds(NEVER);
         logs.forgetGoneIn(ofShards);
     }
 
@@ -107,7 +114,7 @@ final class LeaderContact {
      * @throws ServiceException of kind {@code NO_LEADER} if no round has succeeded for too long
      */
     void check(KeyRange keys, long openedNanos, long nowNanos) {
-        long deadlineNanos = nowNanos + SILENCE_NANOS_MAX;
+        long deadlineNanos = nowNanos + ofRoot.silence.limitNanos();
         if (logs.isSharded()) {
             for (Descriptor shard : logs.shardsIn(keys)) {
                 // A watch that is older than a shard gives it the full time.

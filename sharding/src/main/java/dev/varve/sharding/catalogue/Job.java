@@ -131,6 +131,11 @@ public record Job(
         return shard == id || (child != 0 && child == id) || (merge != null && partner() == id);
     }
 
+    /** Returns whether the job may keep a shard from answering now. A copy goes on beside the clients' commands. */
+    public boolean mayHold(int id) {
+        return isRunning() && step != Step.COPY && step != Step.FETCH && concerns(id);
+    }
+
     /** Returns the source of a merge; 0 in any other job. */
     public int partner() {
         return merge == null ? 0 : merge.source().id();
