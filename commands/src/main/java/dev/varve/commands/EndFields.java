@@ -65,7 +65,7 @@ record EndFields(List<byte[]> rows, boolean waits) implements Operation {
             if (hash != null) {
                 long fitting = view.limits().writeBytesMax() / 4 / (3L * (2 * key.length + ROW_BYTES_MAX));
                 long before = hash.count();
-                HashRows.of(hash, view.times()).deleteOverdue(Math.clamp(fitting, 1, FIELDS_MAX / rows.size()));
+                HashRows.of(key, hash, view).deleteOverdue(Math.clamp(fitting, 1, FIELDS_MAX / rows.size()));
                 if (hash.count() < before) {
                     view.emit(KeyEvent.HEXPIRED, key);
                 }

@@ -72,6 +72,11 @@ final class ForeignKeys {
         return remote;
     }
 
+    /** See {@link LockSet#lockedMicros}. */
+    long lockedMicros(byte[] key) {
+        return locks == null ? 0 : locks.lockedMicros(key);
+    }
+
     /** Returns the memory of the keys that are locked, and of the pages that scans keep. */
     long sizeBytes() {
         return locks == null || remote == null ? 0 : locks.sizeBytes() + remote.scannedBytes();

@@ -93,13 +93,24 @@ final class LockedRead implements Operation, Role {
                 }
                 bytes += found == null || found.value() == null ? 0 : found.length();
                 indexed.set(shown.size(), found != null && view.prior().isIndexed(key, found));
+                if (found != null && !found.isCold() && found.isHead()) {
+                    view.prior().passTimeOfFields(found.value());
+                }
                 shown.add(found);
             }
             view.hold(bytes);
             if (!lock.attempt.isRead()) {
                 ranges.forEach(view.prior()::replaces);
+            } else if (!ranges.isEmpty()) {
+                view.prior().passTimeOfFields(null);
             }
-            return new ShardReply.Locked(lock.id, leader.descriptor(), 0, shown, indexed);
+            return new ShardReply.Locked(
+                    lock.id,
+                    leader.descriptor(),
+                    0,
+                    shown,
+                    indexed,
+                    view.prior().nowMicros());
         };
         LockedRead read = new LockedRead(leader, lock, lock.holder.tenant(), reading, caller);
         lock.showing = read.pending.progress();
@@ -219,7 +230,12 @@ final class LockedRead implements Operation, Role {
         }
         return reply instanceof ShardReply.Locked locked // The expiries are committed only now.
                 ? new ShardReply.Locked(
-                        locked.lock(), locked.descriptor(), steps.state().revision(), locked.keys(), locked.indexed())
+                        locked.lock(),
+                        locked.descriptor(),
+                        steps.state().revision(),
+                        locked.keys(),
+                        locked.indexed(),
+                        locked.timeMicros())
                 : Objects.requireNonNull(reply);
     }
 

@@ -18,8 +18,9 @@ import java.util.concurrent.atomic.AtomicLong;
  * the leader log its time if that is {@linkplain #needsTime needed}, and reads again through a {@link #snapshot}. A
  * stale read never waits, and goes by the clock of its node. Thread-safe.
  *
- * <p>A follower's clock is behind the leader's by its lag, so it may notice a deadline that much later. A node that has
- * just started asks the leader before it trusts its clock.
+ * <p>A follower's clock is behind the leader's by its lag, but never behind the logged time that it has applied. So it
+ * hides each key that any read has found expired. A node that has just started asks the leader before it trusts its
+ * clock.
  */
 public final class OverdueKeys {
 
@@ -107,6 +108,11 @@ public final class OverdueKeys {
 
     private long loggedMicros(long revision) {
         return ExpiryTime.of(notes.lookup(ExpiryTime.KEY, revision, false).entry());
+    }
+
+    /** Returns the time up to which deadlines have passed at a revision that a snapshot keeps. May read the disk. */
+    public long passedMicros(long revision) {
+        return Math.max(assumedMicros.get(), loggedMicros(revision));
     }
 
     /** Returns a snapshot of the store without the keys that have expired. */

@@ -262,6 +262,9 @@ final class Participant {
     void prepare(ShardRequest.Prepare request, Consumer<ShardReply> caller) {
         HeldLock known = locks.get(request.attempt());
         if (known == null || !known.isPrepared() || !known.id.equals(request.lock())) {
+            if (known != null) {
+                known.earliestLiveMicros = Math.min(known.earliestLiveMicros, request.liveMicros());
+            }
             withLock(request.attempt(), request.lock(), caller, lock -> {
                 lock.retired = request.retired();
                 prepare(lock, request.slice(), caller);

@@ -127,6 +127,9 @@ final class PriorState extends RunMemory {
     /** The earliest deadline that the run has taken as not passed. */
     long earliestLiveMicros = Long.MAX_VALUE;
 
+    /** The same for the fields of hashes in other shards. */
+    long foreignLiveMicros = Long.MAX_VALUE;
+
     /** The range that the run has tried to delete although its command does not hold it, or null. */
     @Nullable
     KeyRange wantedRange;
@@ -480,6 +483,34 @@ final class PriorState extends RunMemory {
     /** Sets that time before the run begins; 0 for the time at which it meets its first deadline. */
     void judgeAt(long micros) {
         nowMicros = micros;
+    }
+
+    /** See {@link KeyView#hasPassed}. Another shard has logged the time of its lock, if a field was overdue then. */
+    boolean hasPassed(byte[] key, long deadlineMicros) {
+        if (foreign != null && isForeign(key)) {
+            long lockedMicros = foreign.lockedMicros(key);
+            boolean hasPassed = deadlineMicros <= (lockedMicros == 0 ? nowMicros() : lockedMicros);
+            foreignLiveMicros = hasPassed ? foreignLiveMicros : Math.min(foreignLiveMicros, deadlineMicros);
+            return hasPassed;
+        } else if (deadlineMicros > nowMicros()) {
+            earliestLiveMicros = Math.min(earliestLiveMicros, deadlineMicros);
+            return false;
+        }
+        passTime(deadlineMicros);
+        return true;
+    }
+
+    /** Lets the deadlines up to now pass, if a hash may have an overdue field. Null stands for any hash. */
+    void passTimeOfFields(byte @Nullable [] head) {
+        long dueMicros = host.expiry().earliestMicros();
+        try {
+            dueMicros = head == null ? dueMicros : Head.decode(head).fieldsDueMicros();
+        } catch (StoreException e) {
+            // A run that needs the head learns of the damage.
+        }
+        if (dueMicros != 0 && mayHavePassed(dueMicros)) {
+            passTime(nowMicros());
+        }
     }
 
     /** Takes the deadlines up to a time as passed, as far as they have. */

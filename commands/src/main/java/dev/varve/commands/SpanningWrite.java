@@ -356,7 +356,8 @@ final class SpanningWrite implements Role {
             now.state = State.VOTING;
             pending.waitsFor(WaitObserver.Wait.PREPARE);
             Slices slices = Objects.requireNonNull(now.slices);
-            steps.later(() -> now.locks.prepare(slices::of, now.then(() -> decide(now))));
+            long liveMicros = now.run().prior.foreignLiveMicros;
+            steps.later(() -> now.locks.prepare(slices::of, liveMicros, now.then(() -> decide(now))));
         }
     }
 

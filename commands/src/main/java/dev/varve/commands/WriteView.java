@@ -772,6 +772,11 @@ final class WriteView extends LimitedView {
         return times;
     }
 
+    @Override
+    public boolean hasPassed(byte[] key, long deadlineMicros) {
+        return prior().hasPassed(key, deadlineMicros);
+    }
+
     private void require(Right.Kind right, byte[] key) {
         StoreException refusal = state.refusal(sender, right, key);
         if (refusal != null) {

@@ -4,6 +4,7 @@ import static dev.varve.commands.SimulatedShards.bytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
@@ -57,6 +58,7 @@ class SpanningWriteTest {
     private static final int REQUESTS = 1;
     private static final int DEADLINES = 4;
 
+    private static final byte[] FIELD = {1, 'f'};
     private static final long SMALL_HEAP = 64L << 20;
 
     /** So many keys of six bytes fit the limit of that heap. */
@@ -660,6 +662,66 @@ class SpanningWriteTest {
 
         assertThat(answers).allMatch(answer -> await(answer).failure == null);
         assertThat(Stream.of(1, 2, 3).flatMap(shard -> keys(shard).stream())).hasSize(1);
+    }
+
+    /** Creates a hash whose only field expires in a second, and returns that deadline. */
+    private long plantField(String key) {
+        long[] micros = new long[1];
+        run(key, view -> {
+            micros[0] = view.times().clusterMicros() + 1_000_000;
+            HashRows hash = HashRows.of(view.create(bytes(key), KeyType.HASH), view.times());
+            hash.put(FIELD, bytes("1"));
+            hash.setDeadline(FIELD, new HashRows.Deadline(micros[0], 1));
+        });
+        return micros[0];
+    }
+
+    private static HashRows fields(KeyView view, String key) {
+        return HashRows.of(bytes(key), Objects.requireNonNull(view.rows(bytes(key))), view);
+    }
+
+    private long loggedMicros(int shard) {
+        return ExpiryTime.of(
+                leader(shard).store.lookupNote(ExpiryTime.KEY, false).entry());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1,true", "3,false"})
+    void aFieldExpiresByTheLogOfItsOwnShard(int fastShard, boolean isPresent) {
+        long deadlineMicros = plantField("q");
+        cluster.group(fastShard).clockSkewMicros += 5_000_000;
+        List<Boolean> found = new ArrayList<>();
+
+        Answer answer = run("a", view -> found.add(fields(view, "q").get(FIELD) != null));
+
+        assertThat(answer.failure).isNull();
+        assertThat(found).containsOnly(isPresent);
+        assertThat(loggedMicros(3) < deadlineMicros).isEqualTo(isPresent);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"b", "q"})
+    void aSpanningWriteRenewsNoFieldThatAReaderHasFoundExpired(String key) {
+        plantField(key);
+        SimulatedGroup group = cluster.groupWith(bytes(key));
+        List<Boolean> found = new ArrayList<>();
+
+        Answer answer = run("a", view -> {
+            view.put(bytes("z"), bytes("1"), 0);
+            HashRows hash = fields(view, key);
+            boolean isPresent = hash.get(FIELD) != null;
+            if (isPresent) {
+                hash.setDeadline(FIELD, null);
+            }
+            if (found.isEmpty()) {
+                group.clockSkewMicros += 5_000_000;
+                leader(group.id).decide(Command.logTime(Long.MAX_VALUE), WriteSequencer.NO_DEADLINE, _ -> {});
+            }
+            found.add(isPresent);
+        });
+
+        assertThat(answer.failure).isNull();
+        assertThat(found).startsWith(true).endsWith(false);
     }
 
     /** Lets a key with a prefix expire in each of the next milliseconds, and a reader meet it. */

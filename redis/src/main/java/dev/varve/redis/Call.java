@@ -44,7 +44,7 @@ public final class Call extends Arguments {
         if (found != null && found != type) {
             throw CommandException.wrongType();
         }
-        return found == null ? null : visible(view.rows(key));
+        return found == null ? null : visible(key);
     }
 
     /** Adds a keyspace event of the key that an argument names; see {@link KeyView#emit}. */
@@ -62,13 +62,14 @@ public final class Call extends Arguments {
         return changed;
     }
 
-    /** Hides the overdue fields of a hash. Returns null if it has no others. */
+    /** Returns a collection without overdue fields. Returns null if a hash has no others. */
     @Nullable
-    Rows visible(@Nullable Rows rows) {
+    Rows visible(byte[] key) {
+        Rows rows = view.rows(key);
         if (rows == null || !HashRows.hasDeadlines(rows.type(), rows.fields())) {
             return rows;
         }
-        HashRows hash = HashRows.of(rows, view.times());
+        HashRows hash = HashRows.of(key, rows, view);
         return hash.isEmpty() ? null : hash;
     }
 

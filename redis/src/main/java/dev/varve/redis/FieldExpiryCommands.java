@@ -73,7 +73,7 @@ final class FieldExpiryCommands {
         long of(Deadline deadline, Times now) {
             return absolute
                     ? Math.ceilDiv(deadline.wallMillis(), millis)
-                    : Math.ceilDiv(deadline.micros() - now.clusterMicros(), 1000 * millis);
+                    : Math.max(1, Math.ceilDiv(deadline.micros() - now.clusterMicros(), 1000 * millis));
         }
     }
 
@@ -240,7 +240,7 @@ final class FieldExpiryCommands {
     }
 
     private static void time(Call call, ReplyWriter out, Unit unit) {
-        Times now = call.view().times(); // Not later than the time of the hash.
+        Times now = call.view().times();
         numbers(call, out, hash(call), fields(call), (hash, name) -> {
             Deadline deadline = hash.deadline(name);
             return deadline == null ? NO_DEADLINE : unit.of(deadline, now);

@@ -61,7 +61,7 @@ final class SortPattern {
             StoredValue value = view.get(key);
             return value != null && value.isString() ? value.bytes() : null;
         }
-        Rows rows = call.visible(view.rows(key));
+        Rows rows = call.visible(key);
         return rows == null || rows.type() != KeyType.HASH
                 ? null
                 : new Hash(rows).get(Arrays.copyOfRange(pattern, arrow + 2, pattern.length));

@@ -48,7 +48,7 @@ public final class ItemsRead {
             StoredKeys keys = StoredKeys.of(snapshot);
             Stored stored = keys.key(key, -1, false);
             if (!reading.holds(key, stored == null)) {
-                return () -> Reading.guarded(reading, () -> reading.afterPrepared(key, () -> readWith(memoryBytes)));
+                return afterPrepared(memoryBytes);
             } else if (stored == null) {
                 return reader::absent;
             }
@@ -62,7 +62,8 @@ public final class ItemsRead {
                         ServiceException.Kind.WRONG_TYPE,
                         "the key holds a " + head.type().text() + ", but only a stream has groups");
             }
-            Rows rows = HashRows.visible(KeyRows.reading(keys, key, head), reading.replica::times);
+            OverdueFields fields = new OverdueFields(reading, snapshot);
+            Rows rows = HashRows.visible(KeyRows.reading(keys, key, head), reading.replica::times, fields::hasPassed);
             ItemReader members = query.groups()
                     ? ItemReader.groups(key, rows, query.descending(), query.limit())
                     : ItemReader.members(key, rows, query.descending(), query.limit());
@@ -80,8 +81,17 @@ public final class ItemsRead {
                     ValueRead.expiresInMillis(reading.replica, stored.deadlineMicros()),
                     items,
                     members.hasNext() ? members.position() : null);
+            if (fields.mayHaveHidden() && !reading.holds(key, true)) {
+                return afterPrepared(memoryBytes);
+            }
             long revision = reading.isInShard() ? reading.revision(key, stored.revision()) : snapshot.revision();
             return () -> reader.items(page, revision, reading.lag());
+        } catch (ReadView.Stop needsTime) {
+            return () -> Reading.guarded(reading, () -> reading.whenPresentTimeIsLogged(() -> readWith(memoryBytes)));
         }
+    }
+
+    private Runnable afterPrepared(long memoryBytes) {
+        return () -> Reading.guarded(reading, () -> reading.afterPrepared(key, () -> readWith(memoryBytes)));
     }
 }

@@ -212,6 +212,8 @@ public final class OperationsRead {
                 case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
                 case WORK_MEMORY -> this::readWithMemory;
                 case TIME -> () -> Reading.guarded(reading, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
+                case PRESENT_TIME ->
+                    () -> Reading.guarded(reading, () -> reading.whenPresentTimeIsLogged(() -> inPool(this::read)));
                 case SHARDS -> () -> Reading.guarded(reading, () -> detour(stop.key));
                 case DISK, THREAD, SNAPSHOT -> {
                     needsSnapshot = true;

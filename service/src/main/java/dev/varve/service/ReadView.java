@@ -70,6 +70,8 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         WORK_MEMORY,
         /** The decision of the log whether a key has expired. */
         TIME,
+        /** The same for a field of a hash. */
+        PRESENT_TIME,
         /** A snapshot, since a write has come between the reads. */
         SNAPSHOT,
         /** Another shard, or the finish of a spanning write. */
@@ -85,7 +87,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         /** The key that needs {@link Need#SHARDS}, if there is one. */
         final byte @Nullable [] key;
 
-        private Stop(Need need) {
+        Stop(Need need) {
             this(need, null);
         }
 
@@ -130,6 +132,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private long diskSinceNanos;
     private @Nullable RandomGenerator random;
     private @Nullable SharedObjects shared;
+    private @Nullable OverdueFields fields;
 
     /** The strings that operations have borrowed, so that each is read and counted once. Null if none. */
     private @Nullable Map<byte[], StoredValue> borrowed;
@@ -589,8 +592,19 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public Times times() {
-        Times fixed = spanning == null ? null : spanning.times();
-        return fixed == null ? reading.replica.times() : fixed;
+        return reading.replica.times();
+    }
+
+    @Override
+    public boolean hasPassed(byte[] key, long deadlineMicros) {
+        if (spanning != null) {
+            return spanning.hasPassed(key, deadlineMicros);
+        } else if (snapshot != null && reading.hasTime()) {
+            fields = fields == null ? new OverdueFields(reading, snapshot) : fields;
+            return fields.hasPassed(deadlineMicros);
+        }
+        requireTime(deadlineMicros);
+        return false;
     }
 
     @Override

@@ -72,6 +72,7 @@ public class Reading implements ReadRequest {
     private long lag = -1;
 
     private boolean hasTime;
+    private boolean hasPresentTime;
     private boolean triedAgain;
     private boolean renewedSnapshot;
 
@@ -190,6 +191,18 @@ public class Reading implements ReadRequest {
         } else {
             then.run();
         }
+    }
+
+    /** Returns whether {@link #whenPresentTimeIsLogged} has gone on. */
+    boolean hasPresentTime() {
+        return hasPresentTime;
+    }
+
+    /** Like {@link #whenTimeIsLogged}, for the deadlines of fields. No list of the store has all of these. */
+    void whenPresentTimeIsLogged(Runnable then) {
+        hasTime = true;
+        hasPresentTime = true;
+        await(done -> replica.awaitTime(terms.deadlineNanos(), done), then);
     }
 
     /**

@@ -3,7 +3,6 @@ package dev.varve.service;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.operations.Times;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredKeys;
@@ -19,9 +18,8 @@ public interface SpanningKeys extends StoredKeys {
      */
     List<KeyRange> claim(List<KeyRange> ranges);
 
-    /** Returns the time by which fields expire; null for the present one. */
-    @Nullable
-    Times times();
+    /** See {@link KeyView#hasPassed}. */
+    boolean hasPassed(byte[] key, long deadlineMicros);
 
     /** Returns the counts for ranks, or null if this node has no replica with the collection. */
     @Nullable

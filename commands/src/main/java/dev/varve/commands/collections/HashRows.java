@@ -1,6 +1,7 @@
 package dev.varve.commands.collections;
 
 import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Times;
 import java.nio.ByteBuffer;
@@ -8,13 +9,15 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The fields of a hash at one time. It hides the fields whose deadline has passed, and the two further rows that a
- * field with a deadline has. Setting or deleting a field removes its deadline. Not thread-safe.
+ * field with a deadline has. Setting or deleting a field removes its deadline. The view of a command
+ * {@linkplain KeyView#hasPassed says} which of the stored deadlines have passed. Not thread-safe.
  *
  * <pre>
  * field      01 name                 value
@@ -29,6 +32,7 @@ public final class HashRows implements Rows {
     private static final byte DEADLINE = 2;
     private static final byte BY_TIME = 3;
     private static final byte[] NOTHING = {};
+    private static final long NEAR_MICROS = 1_000_000;
 
     /**
      * When a field expires.
@@ -50,6 +54,7 @@ public final class HashRows implements Rows {
 
     private final Rows rows;
     private final Times now;
+    private final LongPredicate passed;
 
     /** The number of fields with a deadline, overdue or not. */
     private long expiring;
@@ -63,7 +68,8 @@ public final class HashRows implements Rows {
     /** The number of overdue fields; -1 until they are counted. */
     private long overdue = -1;
 
-    private HashRows(Rows rows, Times now) {
+    private HashRows(Rows rows, Times now, LongPredicate passed) {
+        this.passed = passed;
         this.rows = rows;
         this.now = now;
         if (rows.fields().length > 0) {
@@ -74,14 +80,24 @@ public final class HashRows implements Rows {
         }
     }
 
-    /** Returns the rows of a hash in a form that can take deadlines. */
+    /** Returns the rows of a hash in a form that can take deadlines. A time decides which fields are overdue. */
     public static HashRows of(Rows rows, Times now) {
-        return rows instanceof HashRows hash ? hash : new HashRows(rows, now);
+        return rows instanceof HashRows hash ? hash : new HashRows(rows, now, micros -> micros <= now.clusterMicros());
+    }
+
+    /** Like the other method, for a hash whose overdue fields are those of a view. */
+    public static HashRows of(byte[] key, Rows rows, KeyView view) {
+        return new HashRows(rows, view.times(), micros -> view.hasPassed(key, micros));
     }
 
     /** Returns what clients see of any collection. Only a hash with deadlines costs anything. */
     public static Rows visible(Rows rows, Supplier<Times> now) {
         return hasDeadlines(rows.type(), rows.fields()) ? of(rows, now.get()) : rows;
+    }
+
+    /** Like the other method, with a test whether a deadline has passed. */
+    public static Rows visible(Rows rows, Supplier<Times> now, LongPredicate passed) {
+        return hasDeadlines(rows.type(), rows.fields()) ? new HashRows(rows, now.get(), passed) : rows;
     }
 
     public static boolean hasDeadlines(KeyType type, byte[] fields) {
@@ -126,7 +142,7 @@ public final class HashRows implements Rows {
      */
     public boolean setDeadline(byte[] suffix, @Nullable Deadline deadline) {
         removeDeadline(suffix);
-        if (hasPassed(deadline)) {
+        if (deadline != null && deadline.micros <= now.clusterMicros()) {
             rows.delete(suffix);
             return false;
         } else if (deadline != null) {
@@ -199,11 +215,16 @@ public final class HashRows implements Rows {
     }
 
     private boolean hasPassed(long micros) {
-        return micros <= now.clusterMicros();
+        return micros != Long.MAX_VALUE && passed.test(micros);
     }
 
     private boolean isOverdue(byte[] suffix) {
-        return hasPassed(earliestMicros) && hasPassed(stored(suffix));
+        return mayHaveOverdue() && hasPassed(stored(suffix));
+    }
+
+    /** A command is repeated if a deadline passes that it has asked about. So it does not ask about a near bound. */
+    private boolean mayHaveOverdue() {
+        return earliestMicros <= now.clusterMicros() + NEAR_MICROS || hasPassed(earliestMicros);
     }
 
     /** Returns the suffix of a kind for the name that begins at an offset of another suffix. */
@@ -233,11 +254,14 @@ public final class HashRows implements Rows {
 
     /** Returns whether all fields are overdue. Unlike {@link #count}, it reads at most one row. */
     public boolean isEmpty() {
-        if (rows.count() > 3 * expiring || !hasPassed(earliestMicros)) {
+        if (rows.count() > 3 * expiring || !mayHaveOverdue()) {
             return rows.count() == 0;
         }
         boolean[] isEmpty = {true};
-        rows.scan(byTime(now.clusterMicros() + 1), new byte[] {BY_TIME + 1}, false, _ -> isEmpty[0] = false);
+        rows.scan(byTime(earliestMicros), new byte[] {BY_TIME + 1}, true, latest -> {
+            isEmpty[0] = hasPassed(microsOf(latest.suffix()));
+            return false;
+        });
         return isEmpty[0];
     }
 
@@ -245,8 +269,12 @@ public final class HashRows implements Rows {
     public long count() {
         if (overdue < 0) {
             overdue = 0;
-            if (hasPassed(earliestMicros)) {
-                rows.scan(byTime(earliestMicros), byTime(now.clusterMicros() + 1), false, _ -> ++overdue > 0);
+            if (mayHaveOverdue()) {
+                rows.scan(
+                        byTime(earliestMicros),
+                        new byte[] {BY_TIME + 1},
+                        false,
+                        row -> hasPassed(microsOf(row.suffix())) && ++overdue > 0);
             }
         }
         return rows.count() - 2 * expiring - overdue;

@@ -221,6 +221,14 @@ public interface KeyView {
     /** Returns the time at which the leader received the command. */
     Times times();
 
+    /**
+     * Returns whether a field of a hash has reached its stored deadline. The log of the key's shard decides that, as it
+     * does for keys. So this call may stop the command, like a read.
+     */
+    default boolean hasPassed(byte[] key, long deadlineMicros) {
+        return deadlineMicros <= times().clusterMicros();
+    }
+
     /** Returns the limits for values. */
     ValueLimits limits();
 }

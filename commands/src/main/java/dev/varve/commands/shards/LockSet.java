@@ -8,6 +8,7 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -394,7 +395,10 @@ public final class LockSet implements AutoCloseable {
         }
         synchronized (this) {
             if (!isClosed()) {
-                part.locked = new Locked(locked.lock(), locked.descriptor(), locked.revision(), List.of());
+                // The keys that were shown earlier are judged only up to the earlier time.
+                long micros = Objects.requireNonNullElse(part.locked, locked).timeMicros();
+                part.locked = new Locked(
+                        locked.lock(), locked.descriptor(), locked.revision(), List.of(), new BitSet(0), micros);
                 for (int i = 0; i < keys.size(); i++) {
                     Stored found = locked.keys().get(i);
                     keys.get(i).stored = found == null ? null : kept(found);
@@ -563,6 +567,13 @@ public final class LockSet implements AutoCloseable {
         return null;
     }
 
+    /** Returns the {@link Locked#timeMicros} of a key's shard, or 0 if that is unknown. */
+    public long lockedMicros(byte[] key) {
+        Part part = partWith(key);
+        Locked locked = part == null ? null : part.locked;
+        return locked == null ? 0 : locked.timeMicros();
+    }
+
     /** Returns the lock in the shard of a key that is locked. */
     public Locked lockOf(byte[] key) {
         return Objects.requireNonNull(partWith(key), "a key is not locked").held();
@@ -630,9 +641,12 @@ public final class LockSet implements AutoCloseable {
         });
     }
 
-    /** Asks each shard to write a prepared row. */
-    public void prepare(IntFunction<Slice> slices, Consumer<@Nullable Setback> done) {
-        prepareWith(part -> new ShardRequest.Prepare(attempt, part.held().lock(), slices.apply(part.shard)), done);
+    /** Asks each shard to write a prepared row; see {@link ShardRequest.Prepare}. */
+    public void prepare(IntFunction<Slice> slices, long liveMicros, Consumer<@Nullable Setback> done) {
+        prepareWith(
+                part -> new ShardRequest.Prepare(
+                        attempt, part.held().lock(), slices.apply(part.shard), 0, null, liveMicros),
+                done);
     }
 
     /** Asks the only shard, the source of a merge, to write the prepared row that freezes it. */

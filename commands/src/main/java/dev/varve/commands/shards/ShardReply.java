@@ -23,9 +23,21 @@ public sealed interface ShardReply {
      * @param keys one for each key of the request: null if it is absent or has expired, and {@link Stored#COLD} if it
      *     cannot be read. Short values are included
      * @param indexed the positions of the keys whose deadlines are indexed
+     * @param timeMicros the time of the shard. The fields of the locked hashes have expired up to that time. 0 from a
+     *     leader of version 0.6.0
      */
-    record Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys, BitSet indexed)
+    record Locked(
+            LockId lock,
+            Descriptor descriptor,
+            long revision,
+            List<@Nullable Stored> keys,
+            BitSet indexed,
+            long timeMicros)
             implements ShardReply {
+
+        public Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys, BitSet indexed) {
+            this(lock, descriptor, revision, keys, indexed, 0);
+        }
 
         public Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys) {
             this(lock, descriptor, revision, keys, new BitSet(0));

@@ -111,13 +111,20 @@ public sealed interface ShardRequest {
      *
      * @param level the level that the shard needs for the slice; 0 if every shard has it
      * @param retired null unless the shard is the source of a merge: see {@link PreparedRow#retired}
+     * @param liveMicros the earliest deadline of a field that the command has taken as present, or the largest number.
+     *     The lock is not valid if that has passed
      */
     record Prepare(
             AttemptId attempt,
             LockId lock,
             Slice slice,
             int level,
-            @Nullable Descriptor retired) implements ShardRequest {
+            @Nullable Descriptor retired,
+            long liveMicros) implements ShardRequest {
+
+        public Prepare(AttemptId attempt, LockId lock, Slice slice, int level, @Nullable Descriptor retired) {
+            this(attempt, lock, slice, level, retired, Long.MAX_VALUE);
+        }
 
         public Prepare(AttemptId attempt, LockId lock, Slice slice, int level) {
             this(attempt, lock, slice, level, null);
@@ -129,7 +136,7 @@ public sealed interface ShardRequest {
 
         /** Returns the message that a home of some level sends. The slice may have any format of that level. */
         public Prepare at(int homeLevel) {
-            return new Prepare(attempt, lock, slice, Math.max(homeLevel, ClusterLevel.BASE), retired);
+            return new Prepare(attempt, lock, slice, Math.max(homeLevel, ClusterLevel.BASE), retired, liveMicros);
         }
     }
 

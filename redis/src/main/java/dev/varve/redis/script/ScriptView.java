@@ -195,6 +195,11 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
+    public boolean hasPassed(byte[] key, long deadlineMicros) {
+        return view.hasPassed(key, deadlineMicros);
+    }
+
+    @Override
     public ValueLimits limits() {
         return view.limits();
     }

@@ -101,11 +101,14 @@ public final class ShardCodec {
             case ShardRequest.Prepare prepare -> {
                 lock(attempt(out.u8(PREPARE), prepare.attempt()), prepare.lock());
                 out.flag(prepare.slice().shrinks()).longBytes(prepare.slice().frames());
-                if (prepare.level() != 0) {
+                boolean hasFields = prepare.liveMicros() != Long.MAX_VALUE;
+                if (prepare.level() != 0 || hasFields) {
                     out.i32(prepare.level());
                 }
                 if (prepare.retired() != null) {
                     out.flag(true).longBytes(prepare.retired().encode());
+                } else if (hasFields) {
+                    out.flag(false).i64(prepare.liveMicros());
                 }
             }
             case ShardRequest.Piece piece ->
@@ -123,7 +126,11 @@ public final class ShardCodec {
     private static int sizeOf(ShardRequest request) {
         return switch (request) {
             case ShardRequest.Prepare prepare ->
-                PREPARE_BYTES + prepare.slice().frames().length + (prepare.level() == 0 ? 0 : Integer.BYTES);
+                PREPARE_BYTES
+                        + prepare.slice().frames().length
+                        + (prepare.liveMicros() != Long.MAX_VALUE
+                                ? Integer.BYTES + 1 + Long.BYTES
+                                : prepare.level() == 0 ? 0 : Integer.BYTES);
             case ShardRequest.Piece piece -> PIECE_BYTES + piece.rows().frames().length;
             default -> SMALL_BYTES;
         };
@@ -151,7 +158,8 @@ public final class ShardCodec {
                         lock(in),
                         slice(in.flag(), in),
                         in.i32Or(0),
-                        in.u8Or(0) == 0 ? null : CommandCodec.descriptor(in));
+                        in.u8Or(0) == 0 ? null : CommandCodec.descriptor(in),
+                        in.i64Or(Long.MAX_VALUE));
             case PIECE -> new ShardRequest.Piece(attempt(in), lock(in), in.i64(), slice(false, in));
             case FINISH -> new ShardRequest.Finish(attempt(in), CommandCodec.revision(in));
             case ASK -> new ShardRequest.Ask(attempt(in));
@@ -209,6 +217,9 @@ public final class ShardCodec {
                     stored(out, key);
                 }
                 out.longBytes(locked.indexed().toByteArray());
+                if (locked.timeMicros() != 0) {
+                    out.i64(locked.timeMicros());
+                }
             }
             case ShardReply.Waiting waiting -> out.u8(WAITING).i32(waiting.idleMillis());
             case ShardReply.Entries entries -> {
@@ -246,7 +257,8 @@ public final class ShardCodec {
                         CommandCodec.descriptor(in),
                         CommandCodec.revision(in),
                         lockedKeys(in, request),
-                        BitSet.valueOf(in.longBytes()));
+                        BitSet.valueOf(in.longBytes()),
+                        in.i64Or(0));
             case WAITING -> new ShardReply.Waiting(in.i32());
             case ENTRIES -> new ShardReply.Entries(in.list(() -> item(in)), in.flag());
             case DONE -> new ShardReply.Done(CommandCodec.revision(in));

@@ -139,6 +139,25 @@ class ShardCodecTest {
     }
 
     @Test
+    void theTimesForFieldsAreOptionalLastFields() {
+        ShardRequest.Prepare plain = new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY, 9);
+        ShardRequest.Prepare live = new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY, 9, null, 7);
+        ShardRequest lock = new ShardRequest.Lock(ATTEMPT, Tenant.ANONYMOUS, List.of(), List.of(), false);
+        Descriptor shard = new Descriptor(5, 1, KeyRange.all(), 4, List.of());
+        byte[] locked = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7))
+                .bytes();
+
+        assertThat(HexFormat.of().formatHex(ShardCodec.encode(live)))
+                .isEqualTo(HexFormat.of().formatHex(ShardCodec.encode(plain)) + "000700000000000000");
+        assertThat(ShardCodec.decodeRequest(ShardCodec.encode(live.at(9))))
+                .usingRecursiveComparison()
+                .isEqualTo(live);
+        assertThat(ShardCodec.decodeReply(locked, lock)).hasFieldOrPropertyWithValue("timeMicros", 7L);
+        assertThat(ShardCodec.decodeReply(Arrays.copyOf(locked, locked.length - Long.BYTES), lock))
+                .hasFieldOrPropertyWithValue("timeMicros", 0L);
+    }
+
+    @Test
     void aPrepareOfAMergeHasTheRetiredDescriptor() {
         Descriptor source = new Descriptor(5, 1, KeyRange.atLeast(new byte[] {'m'}), 4, List.of());
         Descriptor target = new Descriptor(4, 2, new KeyRange(null, new byte[] {'m'}), 0, List.of());

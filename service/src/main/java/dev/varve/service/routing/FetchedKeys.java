@@ -95,7 +95,7 @@ final class FetchedKeys implements StoredKeys {
             return find(key, resident);
         }
         Head head = Head.of(stored);
-        // Fields expire by the clock while the operations run, which is after the moment of the read.
+        // Only a lock says up to which time the fields of a hash have expired.
         if (stored.value() == null || (head != null && head.fieldsDueMicros() != 0)) {
             throw new NeedsLocks();
         }

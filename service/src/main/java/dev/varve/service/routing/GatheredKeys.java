@@ -4,7 +4,6 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.operations.Times;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.service.SpanningKeys;
@@ -78,8 +77,11 @@ final class GatheredKeys implements SpanningKeys, AutoCloseable {
     }
 
     @Override
-    public @Nullable Times times() {
-        return shown instanceof LockedKeys locked ? locked.times : null;
+    public boolean hasPassed(byte[] key, long deadlineMicros) {
+        if (shown instanceof LockedKeys locked) {
+            return deadlineMicros <= locked.lockedMicros.applyAsLong(key);
+        }
+        throw new FetchedKeys.NeedsLocks();
     }
 
     @Override

@@ -3,7 +3,6 @@ package dev.varve.service.routing;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.RangeSet;
-import dev.varve.commands.operations.Times;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.shards.ShardReply;
@@ -17,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,8 +28,8 @@ final class LockedKeys implements StoredKeys {
     /** So many short values are fetched from another node at once. */
     private static final int AHEAD_KEYS = 16;
 
-    /** A time at which the locks were held. Since then a writer may have kept a field from expiring. */
-    final Times times;
+    /** Returns the time of a key's shard at its lock. Since then a writer may have kept a field from expiring. */
+    final ToLongFunction<byte[]> lockedMicros;
 
     private final List<byte[]> named;
     private final NavigableMap<byte[], @Nullable Stored> shown;
@@ -54,13 +54,13 @@ final class LockedKeys implements StoredKeys {
             NavigableMap<byte[], @Nullable Stored> shown,
             List<KeyRange> ranges,
             ShardSnapshots snapshots,
-            Times times) {
+            ToLongFunction<byte[]> lockedMicros) {
         this.named = named;
         this.shown = shown;
         this.ranges = ranges;
         this.snapshots = snapshots;
         this.locked = new RangeSet(ranges);
-        this.times = times;
+        this.lockedMicros = lockedMicros;
     }
 
     /** Returns the range of a locked shard, or nothing if its lock has shown all that a read can ask for. */

@@ -8,6 +8,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.ScanLimit;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockSet;
+import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.TwoRounds;
 import dev.varve.commands.shards.TwoRounds.Mark;
 import dev.varve.commands.shards.TwoRounds.Shown;
@@ -33,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -162,7 +164,7 @@ final class SpanningRead implements ReadRouter.Spanning {
                             .flatMap(shard -> ShardReads.clip(ranges, shard.descriptor()).stream())
                             .toList();
                     LockedKeys locked =
-                            new LockedKeys(locks.keys(), locks.shown(), cut, snapshots, reading.replica.times());
+                            new LockedKeys(locks.keys(), locks.shown(), cut, snapshots, lockedMicros(locks));
                     reads.replicas.openAndConfirm(caller, locks, locked::rangesToOpen, 0, snapshots);
                     locks.shards().forEach(shard -> reads.shards.router().answered(shard.revision()));
                     // The shards may have seen a change of rights before this node has.
@@ -179,6 +181,17 @@ final class SpanningRead implements ReadRouter.Spanning {
                 retries.pauseOrThrow(hasExpired ? Retries.passing(failure) : failure);
             }
         }
+    }
+
+    /** The locks end before the step runs. A leader of version 0.6.0 reports no time, and this node's is taken. */
+    private ToLongFunction<byte[]> lockedMicros(LockSet locks) {
+        List<ShardReply.Locked> shards = locks.shards();
+        long ownMicros = reading.replica.timeMicros();
+        return key -> shards.stream()
+                .filter(shard -> shard.descriptor().has(key) && shard.timeMicros() != 0)
+                .mapToLong(ShardReply.Locked::timeMicros)
+                .findFirst()
+                .orElse(ownMicros);
     }
 
     /** Runs a step on a thread that may wait for the disk and for other nodes. Returns the next step. */

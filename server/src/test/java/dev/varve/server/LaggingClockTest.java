@@ -1,0 +1,76 @@
+package dev.varve.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.resp.RedisSocket;
+import dev.varve.storage.io.Environment;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Only the clock of the leader "a" passes the deadlines. What one read has found expired, no later read may show. */
+@Tag("proof")
+@Timeout(120)
+class LaggingClockTest {
+
+    private final Map<String, StoppedTime> clocks =
+            Map.of("a", new StoppedTime(), "b", new StoppedTime(), "c", new StoppedTime());
+
+    private Environment environment(String node) {
+        Environment system = Environment.system();
+        return new Environment(system.files(), clock(node), system.wallClock(), system.random());
+    }
+
+    private StoppedTime clock(String node) {
+        return clocks.getOrDefault(node, new StoppedTime());
+    }
+
+    private static String call(RedisSocket redis, String command) throws IOException {
+        return redis.call(command.split(" ", -1));
+    }
+
+    private void passDeadline(ShardedCluster cluster, RedisSocket leader, RedisSocket follower) throws IOException {
+        assertThat(call(leader, "SET key 1 EX 100")).isEqualTo("+OK");
+        assertThat(call(leader, "HSETEX hash EX 100 FIELDS 1 field 1")).isEqualTo(":1");
+        call(leader, "HSET hash lasting 1");
+        assertThat(call(follower, "HLEN hash")).isEqualTo(":2");
+        clock(cluster.leader(0)).advance(Duration.ofSeconds(100));
+    }
+
+    @Test
+    void aFollowerShowsNoKeyOrFieldThatTheLeaderHasCalledExpired(@TempDir Path directory) throws IOException {
+        try (ShardedCluster cluster = new ShardedCluster(directory, 3, options -> options)) {
+            cluster.setEnvironments(this::environment);
+            cluster.startAll();
+            cluster.transfer(0, "a");
+            try (RedisSocket leader = cluster.redis("a");
+                    RedisSocket follower = cluster.redis("b")) {
+                for (List<String> first : List.of(
+                        List.of("GET key", "$-1"),
+                        List.of("HGET hash field", "$-1"),
+                        List.of("HLEN hash", ":1"),
+                        List.of("HPERSIST hash FIELDS 1 field", "*1 :-2"))) {
+                    passDeadline(cluster, leader, follower);
+                    assertThat(call(leader, first.getFirst())).isEqualTo(first.getLast());
+                    assertThat(call(follower, "HGET hash field"))
+                            .as(first.getFirst())
+                            .isEqualTo("$-1");
+                    assertThat(call(follower, "GET key")).as(first.getFirst()).isEqualTo("$-1");
+                }
+                passDeadline(cluster, leader, follower);
+                for (String node : List.of("a", "b")) {
+                    assertThat(cluster.call(node, "GET /v1/items?key=hash", null, "")
+                                    .text())
+                            .contains("lasting")
+                            .doesNotContain("field");
+                }
+            }
+        }
+    }
+}
