@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A client writes to two shards in turn, each time through another node. The wall clocks differ by minutes. */
 @Tag("proof")
 @Timeout(180)
-class RevisionOrderTest {
+class ShardedOrderTest {
 
     private static final Pattern KEY = Pattern.compile("\"key\":\"([^\"]*)\"");
 
@@ -61,7 +61,7 @@ class RevisionOrderTest {
     @Test
     void aWatchHasTheTrueOrderThroughTransfersSplitsMergesAndAFailover(@TempDir Path directory) throws IOException {
         ShardedCluster cluster = new ShardedCluster(directory, 3, options -> options);
-        cluster.setEnvironments(RevisionOrderTest::skewed);
+        cluster.setEnvironments(ShardedOrderTest::skewed);
         try (ShardedCluster _ = cluster.startSharded("m");
                 WatchClient watch = new WatchClient(cluster.http("c"), "")) {
             cluster.transfer(0, "a");
@@ -87,7 +87,7 @@ class RevisionOrderTest {
     @Test
     void writesGoOnInOrderWhileTheRootHasNoMajority(@TempDir Path directory) throws IOException {
         ShardedCluster cluster = new ShardedCluster(directory, 4, options -> options);
-        cluster.setEnvironments(RevisionOrderTest::skewed);
+        cluster.setEnvironments(ShardedOrderTest::skewed);
         try (ShardedCluster _ = cluster.startSharded("m")) {
             List<String> replicas = cluster.nodesOf(cluster.shardOf("a"));
             assertThat(cluster.nodesOf(cluster.shardOf("z"))).containsExactlyInAnyOrderElementsOf(replicas);
