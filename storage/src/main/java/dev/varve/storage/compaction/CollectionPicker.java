@@ -132,7 +132,7 @@ public final class CollectionPicker {
             Set<Long> held,
             TableFacts facts) {
         long live = use.liveBytes() - use.hiddenBytes();
-        long likelyLive = use.liveBytes() - use.likelyHiddenBytes();
+        long likelyLive = use.likelyLiveBytes();
         Victims victims = new Victims(use, segments, begun);
         if (most != 1
                 && !victims.ids.isEmpty()
@@ -309,7 +309,7 @@ public final class CollectionPicker {
      * {@value #DEBT_FROM} times the live data, so that writers who interrupt the pass are not slowed.
      */
     private static Set<Long> victimsAtRest(List<Collectable> segments, SpaceUse use, ColdLog cold, long spareBytes) {
-        long live = use.liveBytes() - use.likelyHiddenBytes();
+        long live = use.likelyLiveBytes();
         double room = Math.max(DEBT_FROM * live - use.fileBytes(), ROOM * live);
         long spare = spareBytes;
         Set<Long> victims = new HashSet<>();
@@ -339,19 +339,14 @@ public final class CollectionPicker {
      * How far collection is behind: 0 if a pass is not overdue, 1 if the files are so far above their limit that
      * writers must be slowed as much as possible.
      *
-     * @param use the space use, with the segments that can be collected
+     * @param fileBytes the size of the files, without what a pass has {@linkplain CollectionPass#doneBytes done}
+     * @param live the likely size of the live data
      */
-    public double debt(SpaceUse use) {
-        return debt(use, 0);
-    }
-
-    /** Like {@link #debt(SpaceUse)}, without the bytes that a pass has {@linkplain CollectionPass#doneBytes done}. */
-    public double debt(SpaceUse use, long doneBytes) {
-        double live = use.liveBytes() - use.likelyHiddenBytes();
+    public double debt(long fileBytes, long live) {
         double slack = SLACK * leastBytes;
         double from = DEBT_FROM * live + slack;
         double span = Math.max(slack, (DEBT_TO - DEBT_FROM) * live);
-        return Math.clamp((use.fileBytes() - doneBytes - from) / span, 0, 1);
+        return Math.clamp((fileBytes - from) / span, 0, 1);
     }
 
     /** The expected size of a moved value as a part of its length: the average of the values that were moved before. */

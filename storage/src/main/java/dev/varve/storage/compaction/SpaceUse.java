@@ -224,6 +224,11 @@ public record SpaceUse(
                 && Arrays.compareUnsigned(b.largestKey(), a.smallestKey()) >= 0;
     }
 
+    /** The estimate of the live data, without what newer entries hide. */
+    public long likelyLiveBytes() {
+        return liveBytes - likelyHiddenBytes;
+    }
+
     /** Number of bytes of a segment to which no table points. */
     long dead(Collectable segment) {
         return Math.max(0, segment.sizeBytes() - referenced.bytesIn(segment.id()));

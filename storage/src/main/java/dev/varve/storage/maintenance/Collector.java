@@ -69,6 +69,7 @@ final class Collector {
     private final Quiet quiet;
     private final Cadence lookCadence;
     private final Cadence pickCadence;
+    private final LiveAverage live;
 
     /** Changed under this, like the following fields. Those that {@link #look} needs are read without it. */
     private Set<Long> victims = Set.of();
@@ -213,6 +214,7 @@ final class Collector {
         this.quiet = quiet;
         this.lookCadence = new Cadence(ticker);
         this.pickCadence = new Cadence(ticker);
+        this.live = new LiveAverage(ticker);
         this.segmentBytes = segmentBytes;
     }
 
@@ -356,7 +358,8 @@ final class Collector {
         Files files = editor.files();
         List<Collectable> segments = readable(files);
         SpaceUse use = use(files, segments, new ResidentFacts(), overwriting::share);
-        double value = new CollectionPicker(segmentBytes / LEAST_PART).debt(use, pass.doneBytes(segments, use));
+        double value = new CollectionPicker(segmentBytes / LEAST_PART)
+                .debt(use.fileBytes() - pass.doneBytes(segments, use), live.add(use.likelyLiveBytes()));
         debt.updateAndGet(known -> known.number > number ? known : new Debt(number, value));
     }
 

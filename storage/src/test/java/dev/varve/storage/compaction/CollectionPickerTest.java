@@ -189,13 +189,13 @@ class CollectionPickerTest {
 
     @Test
     void theDebtRisesSteadilyOnceThePassShouldHaveBegun() {
-        assertThat(picker.debt(use(CollectionPicker.DEBT_FROM))).isZero();
+        assertThat(debt(picker, use(CollectionPicker.DEBT_FROM))).isZero();
         double before = 0;
         for (double size = CollectionPicker.DEBT_FROM + 0.02; size < CollectionPicker.DEBT_TO; size += 0.02) {
-            assertThat(picker.debt(use(size))).isBetween(before + 0.07, before + 0.09);
-            before = picker.debt(use(size));
+            assertThat(debt(picker, use(size))).isBetween(before + 0.07, before + 0.09);
+            before = debt(picker, use(size));
         }
-        assertThat(picker.debt(use(CollectionPicker.DEBT_TO + 0.1))).isEqualTo(1);
+        assertThat(debt(picker, use(CollectionPicker.DEBT_TO + 0.1))).isEqualTo(1);
     }
 
     @Test
@@ -215,18 +215,18 @@ class CollectionPickerTest {
 
     @Test
     void whatNewKeysCannotHideIsNoDebt() {
-        assertThat(picker.debt(new SpaceUse(1_500_000, 1_100_000, 300_000, 100_000, SegmentBytes.NONE)))
+        assertThat(debt(picker, new SpaceUse(1_500_000, 1_100_000, 300_000, 100_000, SegmentBytes.NONE)))
                 .isPositive();
-        assertThat(picker.debt(new SpaceUse(1_500_000, 1_100_000, 300_000, 0, SegmentBytes.NONE)))
+        assertThat(debt(picker, new SpaceUse(1_500_000, 1_100_000, 300_000, 0, SegmentBytes.NONE)))
                 .isZero();
     }
 
     @Test
     void aFewSegmentsAreNoDebtHoweverLittleIsLive() {
         CollectionPicker picker = new CollectionPicker(250);
-        assertThat(picker.debt(new SpaceUse(1000, 0, 0, 0, SegmentBytes.NONE))).isZero();
-        assertThat(picker.debt(new SpaceUse(1500, 0, 0, 0, SegmentBytes.NONE))).isEqualTo(0.5);
-        assertThat(picker.debt(new SpaceUse(0, 0, 0, 0, SegmentBytes.NONE))).isZero();
+        assertThat(debt(picker, new SpaceUse(1000, 0, 0, 0, SegmentBytes.NONE))).isZero();
+        assertThat(debt(picker, new SpaceUse(1500, 0, 0, 0, SegmentBytes.NONE))).isEqualTo(0.5);
+        assertThat(debt(picker, new SpaceUse(0, 0, 0, 0, SegmentBytes.NONE))).isZero();
     }
 
     // ------------------------------------------------------------------------------------------------ at work
@@ -297,5 +297,9 @@ class CollectionPickerTest {
     @Test
     void theCopiesOfAPassAreDebtOnADiskWithLittleRoom() {
         assertThat(largestRiseOfDebt(1 << 20)).isGreaterThan(0.15);
+    }
+
+    private static double debt(CollectionPicker picker, SpaceUse use) {
+        return picker.debt(use.fileBytes(), use.likelyLiveBytes());
     }
 }

@@ -217,7 +217,7 @@ final class CollectionSimulation {
         }
         if (next != null && !next.victims().isEmpty()) {
             debts.computeIfAbsent(pass, _ -> new ArrayList<>())
-                    .add(picker.debt(use, progress.doneBytes(candidates, use)));
+                    .add(picker.debt(use.fileBytes() - progress.doneBytes(candidates, use), use.likelyLiveBytes()));
         }
         victims = next == null ? Set.of() : next.victims();
         if (next == null) {
