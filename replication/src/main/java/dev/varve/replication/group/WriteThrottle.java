@@ -129,7 +129,7 @@ public final class WriteThrottle {
         release();
     }
 
-    /** Counts a write that is being proposed, whoever has sent it. */
+    /** Counts a write that is being proposed, from any sender. */
     void charge(long logBytes) {
         double debt = Math.max(pacer.debt(), replicaDebt.getAsDouble());
         long nanos = debt > 0 ? pacer.delayNanos(logBytes, debt) : 0;

@@ -171,7 +171,7 @@ public final class DeletedStretches implements AutoCloseable {
      * @param key the last deleted key
      * @param revision the visible revision that the cursor reads
      * @param reports the number of the cursor's reports, this one included
-     * @param guard is told of the work before it is done
+     * @param guard is called before the work is done
      * @return the new start of an ascending range, or the new exclusive end of a descending one; null to go on
      */
     public synchronized byte @Nullable [] skip(

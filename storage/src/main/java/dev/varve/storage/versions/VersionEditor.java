@@ -4,8 +4,6 @@ import dev.varve.storage.compaction.Compaction;
 import dev.varve.storage.compaction.MergeResult;
 import dev.varve.storage.compaction.TableMerger;
 import dev.varve.storage.files.StoreDirectory;
-import dev.varve.storage.format.CorruptionException;
-import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.index.SegmentBytes;
@@ -13,27 +11,20 @@ import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.log.Log;
-import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.Segment;
-import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.manifest.ManifestEdit;
 import dev.varve.storage.manifest.ManifestState;
 import dev.varve.storage.manifest.ReplayStart;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,14 +50,15 @@ public final class VersionEditor {
     /** A larger audit waits until it frees the size of all segments divided by this. */
     private static final int AUDIT_DIVISOR = 256;
 
-    private final FileDeleter deleter;
-    private final Path directory;
+    /** Its monitor is held while {@link #deleteUnused} runs. */
+    private final SegmentDeleter deleter;
+
+    private final LogCheckpoints checkpoints;
     private final Manifest manifest;
     private final Log log;
     private final VersionSet versions;
     private final Function<TableInfo, TableReader> tables;
     private final TableMerger merger;
-    private final Damages damages;
     private final SegmentAudit audit;
     private final boolean keepsLog;
     private final ReentrantLock lock = new ReentrantLock();
@@ -74,14 +66,8 @@ public final class VersionEditor {
     /** True if the manifest may contain the current change, and so list its files. Guarded by lock. */
     private boolean named;
 
-    /** The deletions that wait for {@link #deleteUnused}. Its monitor is held while one runs. */
-    private final Queue<Runnable> unused = new ConcurrentLinkedQueue<>();
-
     /** True if {@link #deleteUnused} should audit and drop segments. */
     private final AtomicBoolean auditDue = new AtomicBoolean();
-
-    /** The number of deletions that are in {@link #unused}, or will be when their last reader has ended. */
-    private final AtomicInteger deferred = new AtomicInteger();
 
     /**
      * @param deleter deletes the segments that are no longer needed
@@ -98,14 +84,13 @@ public final class VersionEditor {
             TableMerger merger,
             Damages damages,
             boolean keepsLog) {
-        this.deleter = deleter;
-        this.directory = directory.path();
+        this.deleter = new SegmentDeleter(directory.path(), deleter, log);
+        this.checkpoints = new LogCheckpoints(directory.manifest(), log, damages);
         this.manifest = directory.manifest();
         this.log = log;
         this.versions = versions;
         this.tables = tables;
         this.merger = merger;
-        this.damages = damages;
         this.audit = new SegmentAudit(damages);
         this.keepsLog = keepsLog;
     }
@@ -122,10 +107,10 @@ public final class VersionEditor {
             List<ManifestEdit> edits = new ArrayList<>();
             added.forEach(info -> edits.add(added(info, written)));
             count(edits, written, SegmentBytes.NONE);
-            ReplayStart checkpoint = checkpoint(frozen.through());
+            ReplayStart checkpoint = checkpoints.behind(frozen.through());
             edits.add(new ManifestEdit.Checkpointed(checkpoint));
             if (keepsLog) {
-                var _ = addLogBegin(edits, checkpoint);
+                var _ = checkpoints.addLogBegin(edits, checkpoint);
             } else {
                 log.retention().truncate(log, checkpoint.appliedIndex());
             }
@@ -288,19 +273,6 @@ public final class VersionEditor {
         }
     }
 
-    /** Returns an action that leaves a deletion to {@link #deleteUnused}, unless writes wait for the space. */
-    private Runnable defer(Runnable deletion) {
-        deferred.incrementAndGet();
-        return () -> {
-            if (log.space().diskFull()) {
-                deferred.decrementAndGet();
-                deletion.run();
-            } else {
-                unused.add(deletion);
-            }
-        };
-    }
-
     /**
      * Deletes the segments that merges have dropped in large numbers, and that nobody reads any more. The end of a pass
      * of collection drops a part of the whole store, whose deletion can take seconds. So it is left to the merge
@@ -308,25 +280,22 @@ public final class VersionEditor {
      * many tables.
      */
     public void deleteUnused() {
-        synchronized (unused) {
+        synchronized (deleter) {
             if (auditDue.getAndSet(false)) {
                 releaseAfterChange(Release.ALL);
             }
-            for (Runnable deletion; (deletion = unused.poll()) != null; ) {
-                deferred.decrementAndGet();
-                VersionSet.disposeOf(deletion);
-            }
+            deleter.runDeferred();
         }
     }
 
     /** True if {@link #deleteUnused} has work. */
     public boolean hasUnused() {
-        return !unused.isEmpty() || auditDue.get();
+        return deleter.hasDeferred() || auditDue.get();
     }
 
     /** True if {@link #deleteUnused} has work, or will have when some reader ends. Nothing signals that end. */
     public boolean expectsUnused() {
-        return deferred.get() > 0;
+        return deleter.expectsDeferred();
     }
 
     /**
@@ -389,14 +358,15 @@ public final class VersionEditor {
         }
         lock.lock();
         try {
-            ReplayStart last = lastCheckpoint();
-            ReplayStart checkpoint = behindSeal(last);
-            List<Segment> obsolete = droppable(checkpoint)
+            ReplayStart last = checkpoints.last();
+            ReplayStart checkpoint = checkpoints.behindSeal(last);
+            List<Segment> obsolete = checkpoints
+                    .droppable(checkpoint)
                     .filter(segment -> confirmed.contains(segment.id()))
                     .toList();
             if (!obsolete.isEmpty() || (occasion == Release.SEALED && checkpoint.segmentId() != last.segmentId())) {
                 List<ManifestEdit> edits = new ArrayList<>(List.of(new ManifestEdit.Checkpointed(checkpoint)));
-                if (keepsLog && !addLogBegin(edits, checkpoint)) {
+                if (keepsLog && !checkpoints.addLogBegin(edits, checkpoint)) {
                     obsolete = obsolete.stream()
                             .filter(segment -> !segment.isLog())
                             .toList();
@@ -405,7 +375,7 @@ public final class VersionEditor {
                 append(
                         edits,
                         obsolete,
-                        deletion -> versions.replaced(tables -> tables, defers ? defer(deletion) : deletion));
+                        deletion -> versions.replaced(tables -> tables, defers ? deleter.defer(deletion) : deletion));
             }
         } finally {
             lock.unlock();
@@ -419,7 +389,8 @@ public final class VersionEditor {
         lock.lock();
         try {
             SegmentBytes live = manifest.state().liveBytes().bySegment();
-            candidates = droppable(behindSeal(lastCheckpoint()))
+            candidates = checkpoints
+                    .droppable(checkpoints.behindSeal(checkpoints.last()))
                     .filter(segment -> live.bytesIn(segment.id()) == 0)
                     .toList();
             if (candidates.isEmpty()) {
@@ -455,21 +426,6 @@ public final class VersionEditor {
         return segments.stream().mapToLong(Segment::end).sum() >= log.segments().bytes() / AUDIT_DIVISOR;
     }
 
-    /** Moves the checkpoint to the next segment if only a seal is between. */
-    private ReplayStart behindSeal(ReplayStart checkpoint) {
-        Segment segment = log.segments().find(checkpoint.segmentId());
-        Segment next = segment == null ? null : log.segments().successor(segment, checkpoint.offset());
-        return next == null ? checkpoint : checkpoint.at(next.id(), FileHeader.BYTES);
-    }
-
-    private ReplayStart lastCheckpoint() {
-        ReplayStart checkpoint = manifest.state().replayStart();
-        if (checkpoint == null) {
-            throw new IllegalStateException("the store is open, but has no checkpoint");
-        }
-        return checkpoint;
-    }
-
     /**
      * The tables and segments at one moment.
      *
@@ -486,7 +442,7 @@ public final class VersionEditor {
             return new Files(
                     versions.tables(),
                     manifest.state(),
-                    droppable(lastCheckpoint()).toList());
+                    checkpoints.droppable(checkpoints.last()).toList());
         } finally {
             lock.unlock();
         }
@@ -544,85 +500,11 @@ public final class VersionEditor {
             throw e;
         }
         try {
-            version.accept(() -> dropping.forEach(this::remove));
+            version.accept(() -> dropping.forEach(deleter::delete));
         } catch (RuntimeException | Error e) {
             manifest.fail(e);
             throw e;
         }
-    }
-
-    private ReplayStart checkpoint(Applied through) {
-        Segment segment = log.segments().get(LogPosition.segmentNumber(through.position()));
-        return new ReplayStart(
-                through.index(),
-                through.term(),
-                through.revision(),
-                through.timeMicros(),
-                segment.id(),
-                LogPosition.offset(through.position()),
-                through.configuration(),
-                through.configurationIndex(),
-                through.settledRevision());
-    }
-
-    /**
-     * Adds an edit with the start of the log. Returns false if the first entry is damaged. The manifest then keeps its
-     * start of the log, and no log segment may be dropped. So damage does not keep memtables from being flushed.
-     */
-    private boolean addLogBegin(List<ManifestEdit> edits, ReplayStart checkpoint) throws IOException {
-        try {
-            edits.add(logBegins(checkpoint));
-            return true;
-        } catch (CorruptionException e) {
-            damages.met(e);
-            return false;
-        }
-    }
-
-    private ManifestEdit.LogBegins logBegins(ReplayStart checkpoint) throws IOException {
-        while (true) {
-            long index = log.firstIndex();
-            try {
-                return logBegins(checkpoint, index);
-            } catch (IllegalArgumentException e) {
-                if (index == log.firstIndex()) {
-                    throw e;
-                }
-                logger.debug("the start of the log moved meanwhile", e);
-            }
-        }
-    }
-
-    private ManifestEdit.LogBegins logBegins(ReplayStart checkpoint, long index) throws IOException {
-        if (index > log.lastIndex()) {
-            return new ManifestEdit.LogBegins(
-                    checkpoint.appliedIndex() + 1,
-                    checkpoint.revision() + 1,
-                    checkpoint.segmentId(),
-                    checkpoint.offset());
-        }
-        long position = log.position(index);
-        return new ManifestEdit.LogBegins(
-                index,
-                log.firstRevision(index),
-                log.segments().get(LogPosition.segmentNumber(position)).id(),
-                LogPosition.offset(position));
-    }
-
-    /**
-     * The segments that may be dropped once no table points to them. These are log segments before the checkpoint and
-     * before the entries that are kept for other members or for readers, and value segments that the manifest lists.
-     * Other value segments are still being written.
-     */
-    private Stream<Segment> droppable(ReplayStart checkpoint) {
-        Segment begin = log.segments().find(checkpoint.segmentId());
-        int limit = begin == null ? 0 : begin.number();
-        int oldest = log.oldestEntrySegment();
-        int below = oldest < 0 ? limit : Math.min(limit, oldest);
-        ManifestState state = manifest.state();
-        return Stream.concat(state.segments().stream(), state.values().stream().map(ValueSegmentInfo::id))
-                .map(id -> log.segments().find(id.longValue()))
-                .filter(segment -> segment != null && (!segment.isLog() || segment.number() < below));
     }
 
     private void remove(TableReader table) {
@@ -632,20 +514,5 @@ public final class VersionEditor {
             logger.warn("cannot close {}, which is no longer needed: {}", table.name(), e.getMessage());
         }
         merger.delete(table.info().id());
-    }
-
-    private void remove(Segment segment) {
-        log.forget(segment);
-        try {
-            segment.close();
-        } catch (IOException e) {
-            logger.warn("cannot close {}, which is no longer needed: {}", segment.name(), e.getMessage());
-        }
-        Path path = directory.resolve(segment.name().toString());
-        try {
-            deleter.delete(path);
-        } catch (IOException e) {
-            logger.warn("cannot delete {}, which is no longer needed: {}", path, e.getMessage());
-        }
     }
 }
