@@ -24,9 +24,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ReleasedCollectionTest {
 
     private static final StoreOptions OPTIONS =
-            StoreOptions.defaults().withSegmentBytes(1 << 20).withLogRetentionBytes(0);
+            StoreOptions.defaults().withSegmentBytes(1 << 20).withLogRetentionBytes(1);
     private static final String PREFIX = "collected/";
-    private static final int KEYS = 8_000;
+    private static final int OVERWRITTEN = 17_000;
+    private static final int STAYING = 8_000;
     private static final int VALUE_BYTES = 4_000;
 
     @TempDir
@@ -44,6 +45,7 @@ class ReleasedCollectionTest {
             store.compact();
 
             assertThat(store.state().clusterLevel()).isEqualTo(ClusterLevel.HIGHEST);
+            assertThat(store.stats().movedBytes()).isPositive();
             released.removeAll(liveSegments(store));
             assertThat(released).as("the emptied segments").isNotEmpty();
             assertThat(store.state().manifestState().segments()).doesNotContainAnyElementsOf(released);
@@ -57,13 +59,16 @@ class ReleasedCollectionTest {
                 store.state().manifestState().liveBytes().bySegment().keySet());
     }
 
-    /** The first half of the values stays, so that a pass may move much. Of the second half, only a few stay. */
+    /**
+     * Fills the last released segment, which can have 64 MiB, with values of which few stay. The last values all stay,
+     * so that a pass may move much.
+     */
     private static void makeAPassDue(Store store) {
         SplittableRandom random = new SplittableRandom(1);
-        for (int i = 0; i < 2 * KEYS; i++) {
+        for (int i = 0; i < OVERWRITTEN + STAYING; i++) {
             byte[] value = new byte[VALUE_BYTES];
             random.nextBytes(value);
-            int key = i < KEYS || i % 100 == 0 ? i : KEYS + 1;
+            int key = i >= OVERWRITTEN || i % 100 == 0 ? i : 1;
             store.put((PREFIX + key).getBytes(UTF_8), value, Durability.ACCEPTED);
         }
     }
