@@ -83,14 +83,18 @@ public final class CommandRights {
                 : notAllowed(user, needed.name().toLowerCase(Locale.ROOT) + " \"" + shown(key) + "\"");
     }
 
-    /** Returns why a user may not publish a message, or null. */
-    static @Nullable StoreException refusalToPublish(@Nullable User user, byte[] channel, byte[] message) {
+    /**
+     * Returns the {@linkplain ChannelRights#scope scope} of a user's message.
+     *
+     * @throws StoreException if the user may not publish it
+     */
+    static int scopeToPublish(@Nullable User user, byte[] channel, byte[] message, int database) {
         if (user == null) {
-            return unauthenticated();
+            throw unauthenticated();
+        } else if (!ChannelRights.may(user, Right.Kind.WRITE, channel, message)) {
+            throw notAllowed(user, "publish this message on the channel \"" + shown(channel) + "\"");
         }
-        return ChannelRights.may(user, Right.Kind.WRITE, channel, message)
-                ? null
-                : notAllowed(user, "publish this message on the channel \"" + shown(channel) + "\"");
+        return ChannelRights.scope(user, channel, database);
     }
 
     /** Returns why a user may not administer the cluster, or null; see {@link #refusal(User, Command)}. */

@@ -19,6 +19,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.format.SpaceClaim;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -160,6 +161,7 @@ final class Slices implements Proposer {
         byte[] key = frame.key();
         return switch (frame.keyspace()) {
             case Frames.ROWS -> RowKeys.key(key);
+            case Frames.SCOPED_CHANNELS -> ScopedChannel.channel(key);
             case Frames.SYSTEM -> DeadlineRow.isRow(key) ? DeadlineRow.key(key) : null;
             default -> key;
         };

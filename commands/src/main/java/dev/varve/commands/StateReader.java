@@ -16,6 +16,7 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.versions.RowOwners;
@@ -188,8 +189,16 @@ public interface StateReader {
         return List.of(range);
     }
 
-    /** Returns why a sender may not publish a message, or null. */
-    default @Nullable StoreException refusalToPublish(Sender sender, byte[] channel, byte[] message) {
-        return refusal(sender, Right.Kind.WRITE, channel);
+    /**
+     * Returns the {@linkplain dev.varve.commands.users.ChannelRights#scope scope} of a sender's message.
+     *
+     * @throws StoreException if the sender may not publish it
+     */
+    default int scopeToPublish(Sender sender, byte[] channel, byte[] message, int database) {
+        StoreException refusal = refusal(sender, Right.Kind.WRITE, channel);
+        if (refusal != null) {
+            throw refusal;
+        }
+        return ScopedChannel.BY_NAME;
     }
 }

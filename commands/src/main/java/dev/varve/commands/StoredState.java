@@ -24,6 +24,7 @@ import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
@@ -273,9 +274,10 @@ public final class StoredState implements StateReader {
     }
 
     @Override
-    public @Nullable StoreException refusalToPublish(Sender sender, byte[] channel, byte[] message) {
+    public int scopeToPublish(Sender sender, byte[] channel, byte[] message, int database) {
         return sender.equals(Sender.SYSTEM)
-                ? null
-                : CommandRights.refusalToPublish(users.get().find(sender.user(), sender.secretId()), channel, message);
+                ? ScopedChannel.BY_NAME
+                : CommandRights.scopeToPublish(
+                        users.get().find(sender.user(), sender.secretId()), channel, message, database);
     }
 }

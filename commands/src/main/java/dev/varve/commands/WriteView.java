@@ -27,7 +27,9 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.Stored;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.ScopedChannel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -682,19 +684,25 @@ final class WriteView extends LimitedView {
     }
 
     @Override
-    public void publish(byte[] channel, byte[] message, boolean sharded) {
-        StoreException refusal = state.refusalToPublish(sender, channel, message);
-        if (refusal != null) {
-            throw refusal;
-        }
-        long bytes = (long) StoreOptions.CHANGE_BYTES + channel.length + message.length;
+    public int publish(byte[] channel, byte[] message, boolean sharded, int database) {
+        int scope = state.scopeToPublish(sender, channel, message, database);
+        boolean isScoped = state.level() >= ClusterLevel.VERSION_0_7;
+        long bytes = (long) StoreOptions.CHANGE_BYTES
+                + (isScoped ? ScopedChannel.PREFIX_BYTES : 0)
+                + channel.length
+                + message.length;
         messageBytes += bytes;
         limits().checkBatch("publish", messageBytes); // Each node holds the messages of a write at once.
         prior.spend(1, bytes);
         prior.publishes(channel);
-        messages = with(messages, write -> write.publish(channel, message, sharded));
+        messages = with(
+                messages,
+                isScoped
+                        ? write -> write.publish(channel, message, sharded, scope)
+                        : write -> write.publish(channel, message, sharded));
         countWritten(bytes);
         checkSize();
+        return isScoped ? scope : ScopedChannel.UNSCOPED;
     }
 
     @Override

@@ -431,7 +431,7 @@ final class CollectionWriteTest {
         assertRefused(
                 change(view -> {
                     rows(view, A).put(ONE, new byte[2000]);
-                    view.publish(B, new byte[9000], false);
+                    view.publish(B, new byte[9000], false, 0);
                 }),
                 "--max-batch-bytes");
         assertRefused(change(view -> view.create(new byte[4097], KeyType.SET)), "the limit is 4096");
@@ -509,7 +509,7 @@ final class CollectionWriteTest {
                 view -> view.setDeadline(A, 100),
                 view -> view.copyKey(A, B),
                 view -> view.create(B, KeyType.STREAM),
-                view -> view.publish(B, ONE, false),
+                view -> view.publish(B, ONE, false, 0),
                 KeyView::deleteAll)) {
             assertThat(change(write).failure).hasMessageStartingWith("may not");
         }
@@ -526,7 +526,7 @@ final class CollectionWriteTest {
                 view -> rows(view, A).put(row(99), new byte[2]),
                 view -> view.put(B, ONE, 0),
                 view -> view.create(C, KeyType.STREAM),
-                view -> view.publish(B, ONE, false));
+                view -> view.publish(B, ONE, false, 0));
         for (int i = 0; i < additions.size(); i++) {
             byte[] popped = row(i);
             change(additions.get(i).andThen(view -> rows(view, A).delete(popped)));

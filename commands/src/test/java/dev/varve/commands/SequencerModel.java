@@ -15,6 +15,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ScopedChannel;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -444,7 +445,9 @@ final class SequencerModel {
         }
 
         @Override
-        public void publish(byte[] channel, byte[] message, boolean sharded) {}
+        public int publish(byte[] channel, byte[] message, boolean sharded, int database) {
+            return ScopedChannel.BY_NAME;
+        }
 
         @Override
         public void spend(int steps) {}

@@ -234,9 +234,9 @@ class SpanningWriteTest {
     @Test
     void aMessageGoesToTheShardOfItsChannel() {
         run("a", view -> {
-            view.publish(bytes("news"), bytes("1"), false);
-            view.publish(bytes("b"), bytes("2"), false);
-            view.publish(bytes("news"), bytes("3"), true);
+            view.publish(bytes("news"), bytes("1"), false, 0);
+            view.publish(bytes("b"), bytes("2"), false, 0);
+            view.publish(bytes("news"), bytes("3"), true, 0);
         });
 
         assertThat(leader(1).store.events).containsExactly("b=2");
@@ -1216,7 +1216,7 @@ class SpanningWriteTest {
             @Override
             public Result apply(KeyView view) {
                 view.spend(20_000);
-                view.publish(bytes("e"), bytes("1"), false);
+                view.publish(bytes("e"), bytes("1"), false, 0);
                 if (splits[0]) {
                     splits[0] = false;
                     cluster.split(bytes("d"), () -> {});

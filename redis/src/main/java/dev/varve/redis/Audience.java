@@ -7,13 +7,12 @@ import java.util.function.IntConsumer;
 public interface Audience {
 
     /** The audience of a store that no server serves. */
-    Audience NOBODY = (channel, message, sharded, spend) -> 0;
+    Audience NOBODY = (_, _) -> 0;
 
     /**
-     * Counts the subscriptions that match a channel, without patterns whose user may not receive the message. It never
-     * blocks.
+     * Counts the subscriptions that receive a message. It never blocks.
      *
      * @param spend receives the work before it is done, in the steps of {@code KeyView.spend}
      */
-    long receivers(byte[] channel, byte[] message, boolean sharded, IntConsumer spend);
+    long receivers(Publication publication, IntConsumer spend);
 }

@@ -27,9 +27,11 @@ public final class Publishing {
                     + "', because clients of Sentinel act on that channel. Use another name");
         }
         byte[] message = call.bytes(2);
-        long receivers = call.node().audience().receivers(channel, message, sharded, call.view()::spend);
-        call.view().publish(channel, message, sharded);
-        out.integer(receivers);
+        int scope =
+                call.view().publish(channel, message, sharded, call.database().number());
+        out.integer(call.node()
+                .audience()
+                .receivers(new Publication(channel, message, sharded, scope), call.view()::spend));
     }
 
     /**

@@ -654,7 +654,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     }
 
     @Override
-    public void publish(byte[] channel, byte[] message, boolean sharded) {
+    public int publish(byte[] channel, byte[] message, boolean sharded, int database) {
         throw onlyReads();
     }
 

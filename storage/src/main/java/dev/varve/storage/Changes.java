@@ -5,6 +5,7 @@ import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.memory.LazyBytes;
 import java.io.IOException;
 import java.time.Duration;
@@ -248,8 +249,16 @@ public final class Changes implements AutoCloseable {
     private void show(FrameCursor frame, WriteVisitor visitor) {
         if (frame.kind() == FrameKind.MESSAGE && frame.keyspace() == Frames.EVENTS) {
             visitor.event(frame.key(), new Value(frame));
+        } else if (frame.kind() == FrameKind.MESSAGE && frame.keyspace() == Frames.SCOPED_CHANNELS) {
+            byte[] key = frame.key();
+            visitor.message(
+                    ScopedChannel.channel(key),
+                    ScopedChannel.isSharded(key),
+                    ScopedChannel.scope(key),
+                    new Value(frame));
         } else if (frame.kind() == FrameKind.MESSAGE) {
-            visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, new Value(frame));
+            visitor.message(
+                    frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, ScopedChannel.UNSCOPED, new Value(frame));
         } else if (frame.keyspace() == Frames.USER) {
             switch (frame.kind()) {
                 case FrameKind.PUT -> {
@@ -320,7 +329,7 @@ public final class Changes implements AutoCloseable {
         }
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {
             if (channels.test(channel)) {
                 list.add(new Event.Message(channel, message.get(), sharded));
             }

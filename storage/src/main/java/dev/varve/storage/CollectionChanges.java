@@ -5,6 +5,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.ScopedChannel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -202,10 +203,16 @@ public final class CollectionChanges {
         }
     }
 
-    /** Adds a message. The messages of a write keep their order. */
+    /** Adds a message without a scope. The messages of a write keep their order. */
     public void publish(byte[] channel, byte[] message, boolean sharded) {
         limit("the name of the channel", channel, FRAME_KEY_BYTES_MAX);
         add(new Plain(FrameKind.MESSAGE, sharded ? Frames.SHARDED_CHANNELS : Frames.CHANNELS, channel, message));
+    }
+
+    /** Adds a message with a {@linkplain ScopedChannel scope}. The store must have the level for that. */
+    public void publish(byte[] channel, byte[] message, boolean sharded, int scope) {
+        limit("the name of the channel", channel, FRAME_KEY_BYTES_MAX - ScopedChannel.PREFIX_BYTES);
+        add(new Plain(FrameKind.MESSAGE, Frames.SCOPED_CHANNELS, ScopedChannel.key(channel, sharded, scope), message));
     }
 
     /** Adds a keyspace event, in order with the messages. It does not count against the limit for a batch. */

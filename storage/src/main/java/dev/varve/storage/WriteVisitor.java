@@ -24,7 +24,7 @@ public interface WriteVisitor {
         public void deleteRange(KeyRange range) {}
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
     };
 
     /**
@@ -48,6 +48,6 @@ public interface WriteVisitor {
     /** Every key of a range was deleted. The keys that the same write puts are not. */
     void deleteRange(KeyRange range);
 
-    /** A message was published. */
-    void message(byte[] channel, boolean sharded, Supplier<byte[]> message);
+    /** A message was published, with a {@linkplain dev.varve.storage.format.ScopedChannel scope}. */
+    void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message);
 }

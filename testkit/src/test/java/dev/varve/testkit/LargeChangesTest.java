@@ -58,7 +58,7 @@ class LargeChangesTest {
         public void deleteRange(KeyRange range) {}
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
     }
 
     @AfterEach

@@ -17,6 +17,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.EntryKind;
@@ -38,6 +39,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -355,9 +357,18 @@ public final class InspectCommand implements Callable<Integer> {
             case Frames.ROWS -> row(key);
             case Frames.CHANNELS -> "channel " + Keys.show(key);
             case Frames.SHARDED_CHANNELS -> "sharded channel " + Keys.show(key);
+            case Frames.SCOPED_CHANNELS -> channel(key);
             case Frames.EVENTS -> "event of " + Keys.show(key);
             default -> "keyspace " + keyspace + " " + Keys.show(key);
         };
+    }
+
+    /** Shows the key of a message with a scope. */
+    private static String channel(byte[] key) {
+        int scope = ScopedChannel.scope(key);
+        return (ScopedChannel.isSharded(key) ? "sharded channel " : "channel ")
+                + Keys.show(ScopedChannel.channel(key))
+                + (scope == ScopedChannel.BY_NAME ? "" : " of the databases " + BitSet.valueOf(new long[] {scope}));
     }
 
     /** Shows the key of a row. The bound of a range need not name a collection. */

@@ -159,8 +159,13 @@ public interface KeyView {
      */
     Rows create(byte[] key, KeyType type);
 
-    /** Adds a message for the subscribers of a channel to the write. */
-    void publish(byte[] channel, byte[] message, boolean sharded);
+    /**
+     * Adds a message for the subscribers of a channel to the write.
+     *
+     * @param database the Redis database that the sender has selected
+     * @return the {@linkplain dev.varve.commands.users.ChannelRights#scope scope} of the message
+     */
+    int publish(byte[] channel, byte[] message, boolean sharded, int database);
 
     /** Returns whether {@link #emit} can have an effect, so that work which only serves events is worth doing. */
     default boolean hasEvents() {

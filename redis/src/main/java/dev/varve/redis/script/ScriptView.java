@@ -140,8 +140,8 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
-    public void publish(byte[] channel, byte[] message, boolean sharded) {
-        view.publish(channel, message, sharded);
+    public int publish(byte[] channel, byte[] message, boolean sharded, int database) {
+        return view.publish(channel, message, sharded, database);
     }
 
     @Override

@@ -3,13 +3,25 @@ package dev.varve.server.resp;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ChannelsTest extends WaitingFixture {
 
@@ -158,9 +170,93 @@ class ChannelsTest extends WaitingFixture {
             call(other, write);
         }
 
-        assertThat(next(client, 3))
-                .containsExactly(
-                        "*3 message __keyevent@0__:del app/k", "*4 pmessage * jobs.done 2", "*4 pmessage * app/a 3");
+        assertThat(next(client, 2)).containsExactly("*3 message __keyevent@0__:del app/k", "*4 pmessage * app/a 3");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"SUBSCRIBE chat:1, PUBLISH", "PSUBSCRIBE *, PUBLISH", "SSUBSCRIBE chat:1, SPUBLISH"})
+    void theMessagesOfADatabaseStayAmongItsUsers(String subscription, String publish) throws Exception {
+        Map<String, String> rights = new LinkedHashMap<>();
+        rights.put("three", "{'write':'@redis-db/3/'}");
+        rights.put("four", "{'write':'@redis-db/4/chat'}");
+        rights.put("chat", "{'write':'chat:'}");
+        rights.put("all", "{'write':''}");
+        rights.put("both", "{'write':'@redis-db/3/'},{'write':'@redis-db/4/'}");
+        Map<String, RedisSocket> listeners = new HashMap<>();
+        Map<String, RedisSocket> senders = new HashMap<>();
+        for (String user : rights.keySet()) {
+            listeners.put(user, subscribe(connectAs(user, rights.get(user)), subscription));
+            senders.put(user, connectAs(user, rights.get(user)));
+        }
+        String script = "EVAL redis.call('select',3)return(redis.call('" + publish + "','chat:1','script')) 0";
+
+        assertThat(call(senders.get("three"), publish + " chat:1 three")).isEqualTo(":3");
+        assertThat(call(senders.get("four"), publish + " chat:1 four")).isEqualTo(":3");
+        assertThat(call(senders.get("chat"), publish + " chat:1 chat")).isEqualTo(":2");
+        assertThat(call(senders.get("all"), publish + " chat:1 all")).isEqualTo(":2");
+        assertThat(call(senders.get("both"), script)).isEqualTo(":3");
+        assertThat(call(senders.get("both"), publish + " chat:1 both")).isEqualTo(":4");
+        assertThat(call(senders.get("chat"), publish + " chat:1 end")).isEqualTo(":2");
+
+        Map<String, String> expected = Map.of(
+                "three", "three script both",
+                "four", "four both",
+                "chat", "chat all end",
+                "all", "three four chat all script both end",
+                "both", "three four script both");
+        for (String user : rights.keySet()) {
+            String[] messages = expected.get(user).split(" ", -1);
+            assertThat(next(listeners.get(user), messages.length))
+                    .as(user)
+                    .map(message -> message.substring(message.lastIndexOf(' ') + 1))
+                    .containsExactly(messages);
+            http("DELETE", "/v1/users/" + user, "");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"SUBSCRIBE, ''", "SSUBSCRIBE, SHARD"})
+    void pubsubShowsTheSubscribersOfADatabaseOnlyToItsUsers(String subscribe, String shard) throws Exception {
+        RedisSocket jobs = connectAs("jobs" + shard.length(), "{'write':'@redis-db/3/'}");
+        RedisSocket rooms = connectAs("rooms" + shard.length(), "{'write':'room'}");
+        subscribe(
+                connectAs("worker" + shard.length(), "{'read':'@redis-db/3/'}"),
+                subscribe + " room1",
+                subscribe + " room3",
+                "PSUBSCRIBE room3*");
+        subscribe(
+                connectAs("guest" + shard.length(), "{'read':'room'}"),
+                subscribe + " room1",
+                subscribe + " room2",
+                "PSUBSCRIBE room2*");
+        subscribe(connect(), subscribe + " room1", subscribe + " secret", "PSUBSCRIBE secret*");
+
+        assertThat(call(jobs, "PUBSUB " + shard + "CHANNELS")).isEqualTo("*2 room1 room3");
+        assertThat(call(rooms, "PUBSUB " + shard + "CHANNELS")).isEqualTo("*2 room1 room2");
+        assertThat(call(other, "PUBSUB " + shard + "CHANNELS")).isEqualTo("*4 room1 room2 room3 secret");
+        String numsub = "PUBSUB " + shard + "NUMSUB room1 room2 room3";
+        assertThat(call(jobs, numsub)).isEqualTo("*6 room1 :1 room2 :0 room3 :1");
+        assertThat(call(rooms, numsub)).isEqualTo("*6 room1 :2 room2 :1 room3 :0");
+        assertThat(call(other, numsub)).isEqualTo("*6 room1 :3 room2 :1 room3 :1");
+        assertThat(call(jobs, "PUBSUB NUMPAT")).isEqualTo(":1");
+        assertThat(call(rooms, "PUBSUB NUMPAT")).isEqualTo(":1");
+    }
+
+    @Test
+    void belowLevel10TheUserOfADatabaseSharesTheChannelsOfOthers(@TempDir Path directory) throws Exception {
+        VarveServer usual = server;
+        try (VarveServer held = VarveServer.start(ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .store(StoreOptions.defaults().withMaxLevel(ClusterLevel.BASE))
+                .build())) {
+            server = held;
+            RedisSocket three = subscribe(connectAs("three", "{'write':'@redis-db/3/'}"), "SUBSCRIBE news");
+            assertThat(call(connect(), "PUBLISH news 1")).isEqualTo(":1");
+            assertThat(next(three)).isEqualTo("*3 message news 1");
+        } finally {
+            server = usual;
+        }
     }
 
     @Test
@@ -176,7 +272,8 @@ class ChannelsTest extends WaitingFixture {
                     .contains("NOPERM");
         }
         assertThat(call(one, "PUBLISH __keyevent@1__:expired k")).isEqualTo(":1");
-        assertThat(call(one, "PUBLISH +4618471 call")).isEqualTo(":2");
+        assertThat(call(connectAs("two", "{'write':'@redis-db/2/'}"), "PUBLISH +4618471 call"))
+                .isEqualTo(":2");
 
         assertThat(next(two)).isEqualTo("*4 pmessage * +4618471 call");
         assertThat(next(all)).isEqualTo("*4 pmessage * __keyevent@1__:expired k");

@@ -205,6 +205,6 @@ public final class Tally {
         }
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
     }
 }

@@ -189,9 +189,9 @@ final class LocalLog implements LogReader, AutoCloseable {
         }
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {
             if (keys.contains(channel)) {
-                show().message(channel, sharded, message);
+                show().message(channel, sharded, scope, message);
             }
         }
     }

@@ -5,6 +5,7 @@ import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.memory.LazyBytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -37,6 +38,7 @@ final class LogPage implements LogReader {
     private static final int MESSAGE = 6;
     private static final int SHARD_MESSAGE = 7;
     private static final int EVENT = 8;
+    private static final int SCOPED_MESSAGE = 9;
 
     private final BodyReader in;
     private long position;
@@ -160,7 +162,11 @@ final class LogPage implements LogReader {
                 case PUT, HEAD -> visitor.put(key, kind == HEAD, value);
                 case DELETE, EXPIRE -> visitor.delete(key, kind == EXPIRE);
                 case DELETE_RANGE -> visitor.deleteRange(range(key, value.get()));
-                case MESSAGE, SHARD_MESSAGE -> visitor.message(key, kind == SHARD_MESSAGE, value);
+                case MESSAGE, SHARD_MESSAGE ->
+                    visitor.message(key, kind == SHARD_MESSAGE, ScopedChannel.UNSCOPED, value);
+                case SCOPED_MESSAGE ->
+                    visitor.message(
+                            ScopedChannel.channel(key), ScopedChannel.isSharded(key), ScopedChannel.scope(key), value);
                 case EVENT -> visitor.event(key, value);
                 default -> throw new IllegalArgumentException("a page of a log has a change of the kind " + kind);
             }
@@ -289,9 +295,13 @@ final class LogPage implements LogReader {
         }
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {
-            if (wantsMessages && interest.has(channel)) {
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {
+            if (!wantsMessages || !interest.has(channel)) {
+                return;
+            } else if (scope == ScopedChannel.UNSCOPED) {
                 add(sharded ? SHARD_MESSAGE : MESSAGE, channel, message);
+            } else {
+                add(SCOPED_MESSAGE, ScopedChannel.key(channel, sharded, scope), message);
             }
         }
     }

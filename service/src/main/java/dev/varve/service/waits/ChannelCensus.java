@@ -22,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Counts the subscribers of all nodes, for {@code PUBSUB}. A node that does not answer within a second is left out.
@@ -40,7 +40,12 @@ public final class ChannelCensus {
             List.of(SubscriptionKind.CHANNEL, SubscriptionKind.PATTERN, SubscriptionKind.SHARD_CHANNEL);
 
     private static final byte MATCHING = 0;
+
+    /** Only version 0.6.0 sends this form, which names no user. */
     private static final byte NAMED = 1;
+
+    /** Version 0.6.0 reads the user as one more channel, which changes no count. */
+    private static final byte NAMED_FOR_USER = 2;
 
     private static final byte COMPLETE = 0;
     private static final byte TOO_LARGE = 1;
@@ -74,18 +79,22 @@ public final class ChannelCensus {
                         .toList());
     }
 
-    /** Returns the number of different patterns that the caller has subscribed to, or may read as channels. */
+    /** Returns the number of different patterns that the caller has subscribed to, or may see as channels. */
     public CompletionStage<Integer> patterns(Caller caller) {
         caller.require(Permission.ANY_USER);
         return matching(caller, SubscriptionKind.PATTERN, Names.bytes("*")).thenApply(Map::size);
     }
 
-    /** Returns the number of subscribers of each channel. The caller needs the right to read them. */
+    /** Returns how many subscribers of each channel the caller may see. The caller needs the right to read them. */
     public CompletionStage<List<Long>> subscribers(Caller caller, SubscriptionKind kind, List<byte[]> names) {
         names.stream()
                 .filter(name -> !Channels.mayRead(caller, name))
                 .forEach(name -> caller.require(Permission.READ, name));
-        return ask(kind, NAMED, names)
+        return ask(
+                        kind,
+                        NAMED_FOR_USER,
+                        Stream.concat(Stream.of(Names.bytes(caller.name())), names.stream())
+                                .toList())
                 .thenApply(counts -> names.stream()
                         .map(name -> counts.getOrDefault(name, 0L))
                         .toList());
@@ -170,18 +179,20 @@ public final class ChannelCensus {
         SubscriptionKind kind = KINDS.get(question.get());
         ByteArrayOutputStream answer = new ByteArrayOutputStream();
         answer.write(COMPLETE);
-        Glob pattern = question.get() == MATCHING ? new Glob(read(question)) : null;
-        Predicate<Topic> shown = pattern == null ? topic -> true : shownTo(read(question));
+        byte form = question.get();
+        Glob pattern = form == MATCHING ? new Glob(read(question)) : null;
+        User asker = channels.topics().user(form == NAMED ? User.ADMIN_SECRET : Names.of(read(question)));
         long searchNanos = 0;
         for (Topic topic :
                 pattern == null ? named(kind, question) : channels.topics().all(kind)) {
-            if (!shown.test(topic)) {
+            int count = asker == null ? 0 : shownTo(asker, topic);
+            if (count == 0) {
                 continue;
             }
             long begin = ticker.getAsLong();
             if (pattern == null || pattern.matches(topic.bytes)) {
                 write(answer, topic.bytes);
-                write(answer, topic.count());
+                write(answer, count);
             }
             searchNanos += ticker.getAsLong() - begin;
             if (answer.size() > BYTES_MAX || (pattern != null && searchNanos > SEARCH_NANOS_MAX)) {
@@ -191,10 +202,17 @@ public final class ChannelCensus {
         return answer.toByteArray();
     }
 
-    private Predicate<Topic> shownTo(byte[] name) {
-        User user = channels.topics().user(Names.of(name));
-        return topic ->
-                user != null && (topic.users.containsKey(user.name()) || ChannelRights.mayRead(user, topic.bytes));
+    /** Counts the subscriptions of a topic that a user may see. */
+    private int shownTo(User asker, Topic topic) {
+        int count = 0;
+        for (Map.Entry<String, Integer> each : topic.users().entrySet()) {
+            User subscriber = channels.topics().user(each.getKey());
+            if (each.getKey().equals(asker.name())
+                    || (subscriber != null && ChannelRights.maySee(asker, subscriber, topic.bytes))) {
+                count += each.getValue();
+            }
+        }
+        return count;
     }
 
     private List<Topic> named(SubscriptionKind kind, ByteBuffer names) {

@@ -2,7 +2,6 @@ package dev.varve.service.waits;
 
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.users.ChannelRights;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.redis.Database;
@@ -66,7 +65,7 @@ final class EventRouter implements WriteVisitor {
     }
 
     @Override
-    public void message(byte[] channel, boolean sharded, Supplier<byte[]> payload) {
+    public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> payload) {
         String name = Names.of(channel);
         Topic exact = topics.find(sharded ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL, name);
         if (exact == null && (sharded || topics.all(SubscriptionKind.PATTERN).isEmpty())) {
@@ -77,29 +76,29 @@ final class EventRouter implements WriteVisitor {
         Event event = null;
         for (Feed feed : feeds) {
             boolean wanted = feed.has(exact) || (!sharded && feed.weight() > 0);
-            if (!wanted || !(namesKey || feed.hasOtherUsers || mayRead(topics, feed, channel, NOTHING))) {
+            if (!wanted
+                    || !(namesKey
+                            || feed.hasOtherUsers
+                            || topics.receives(feed.tenant.user(), channel, NOTHING, scope))) {
                 continue;
             } else if (event == null
                     && memory.tryTake(EVENT_BYTES + channel.length + Allocator.sizeOf(LazyBytes.lengthOf(payload)))) {
                 bytes = payload.get();
-                event = published(channel, bytes, sharded);
+                event = published(channel, bytes, sharded, scope);
             }
-            if (event == null || !namesKey || feed.hasOtherUsers || mayRead(topics, feed, channel, bytes)) {
+            if (event == null
+                    || !namesKey
+                    || feed.hasOtherUsers
+                    || topics.receives(feed.tenant.user(), channel, bytes, scope)) {
                 sink.accept(feed, event);
             }
         }
     }
 
-    private Event published(byte[] channel, byte[] payload, boolean sharded) {
-        List<Message> messages = List.of(Message.published(channel, payload, sharded, memory.charge()));
+    private Event published(byte[] channel, byte[] payload, boolean sharded, int scope) {
+        List<Message> messages = List.of(Message.published(channel, payload, sharded, scope, memory.charge()));
         int bytes = EVENT_BYTES + channel.length + payload.length;
         return new Event(revision.getAsLong(), bytes, memory.charge(), () -> messages);
-    }
-
-    /** Returns whether the user of a feed may receive a message. Any thread may call it. */
-    static boolean mayRead(Topics topics, Feed feed, byte[] channel, byte[] payload) {
-        User user = topics.user(feed.tenant.user());
-        return user != null && ChannelRights.may(user, Right.Kind.READ, channel, payload);
     }
 
     @Override

@@ -3,6 +3,7 @@ package dev.varve.service.waits;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Audience;
+import dev.varve.redis.Publication;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardFeeds;
@@ -375,19 +376,24 @@ final class Feeds implements Audience {
 
     // ---- For PUBLISH ----
 
-    /** Leaves out the patterns of users who do not get the message. They cost nothing, and stay secret. */
+    /** Leaves out the users who do not get the message. Their patterns cost nothing, and stay secret. */
     @Override
-    public long receivers(byte[] channel, byte[] message, boolean sharded, IntConsumer spend) {
-        spend.accept(1);
-        Topic exact =
-                topics.find(sharded ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL, Names.of(channel));
-        long sum = exact == null ? 0 : exact.count();
-        if (sharded || topics.all(SubscriptionKind.PATTERN).isEmpty()) {
+    public long receivers(Publication sent, IntConsumer spend) {
+        byte[] channel = sent.channel();
+        Topic exact = topics.find(
+                sent.sharded() ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL, Names.of(channel));
+        Map<String, Integer> users = exact == null ? Map.of() : exact.users();
+        spend.accept(1 + users.size());
+        long sum = 0;
+        for (Map.Entry<String, Integer> user : users.entrySet()) {
+            sum += topics.receives(user.getKey(), channel, sent.message(), sent.scope()) ? user.getValue() : 0;
+        }
+        if (sent.sharded() || topics.all(SubscriptionKind.PATTERN).isEmpty()) {
             return sum;
         }
         for (Feed feed : all.values()) {
             int weight = feed.weight();
-            if (weight > 0 && EventRouter.mayRead(topics, feed, channel, message)) {
+            if (weight > 0 && topics.receives(feed.tenant.user(), channel, sent.message(), sent.scope())) {
                 spend.accept(weight * (1 + channel.length / STEP_BYTES));
                 sum += feed.matches(channel);
             }

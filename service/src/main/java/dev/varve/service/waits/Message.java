@@ -5,6 +5,7 @@ import dev.varve.commands.users.Right;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.waits.EventMemory.Charge;
+import dev.varve.storage.format.ScopedChannel;
 import org.jspecify.annotations.Nullable;
 
 /** A message for subscribers, who share it. Nobody may modify the arrays. */
@@ -13,6 +14,7 @@ public final class Message {
     private final byte[] channel;
     private final byte[] payload;
     private final boolean sharded;
+    private final int scope;
 
     /** The key that a notification names; null for other messages. */
     private final byte @Nullable [] key;
@@ -27,6 +29,7 @@ public final class Message {
             byte[] channel,
             byte[] payload,
             boolean sharded,
+            int scope,
             byte @Nullable [] key,
             boolean forAll,
             boolean basic,
@@ -34,6 +37,7 @@ public final class Message {
         this.channel = channel;
         this.payload = payload;
         this.sharded = sharded;
+        this.scope = scope;
         this.key = key;
         this.forAll = forAll;
         this.basic = basic;
@@ -41,18 +45,18 @@ public final class Message {
     }
 
     /** A message from a client. */
-    static Message published(byte[] channel, byte[] payload, boolean sharded, @Nullable Charge charge) {
-        return new Message(channel, payload, sharded, null, false, false, charge);
+    static Message published(byte[] channel, byte[] payload, boolean sharded, int scope, @Nullable Charge charge) {
+        return new Message(channel, payload, sharded, scope, null, false, false, charge);
     }
 
     /** A keyspace notification, for users who may read its key. */
     static Message notification(byte[] channel, byte[] payload, byte[] key, boolean basic) {
-        return new Message(channel, payload, false, key, false, basic, null);
+        return new Message(channel, payload, false, ScopedChannel.BY_NAME, key, false, basic, null);
     }
 
     /** A message from this node, for all valid users. */
     static Message announcement(byte[] channel, byte[] payload) {
-        return new Message(channel, payload, false, null, true, false, null);
+        return new Message(channel, payload, false, ScopedChannel.BY_NAME, null, true, false, null);
     }
 
     public byte[] channel() {
@@ -99,7 +103,7 @@ public final class Message {
             return caller.has(Permission.ANY_USER);
         }
         return key == null
-                ? ChannelRights.may(caller.user(), Right.Kind.READ, channel, payload)
+                ? ChannelRights.receives(caller.user(), channel, payload, scope)
                 : caller.user().may(Right.Kind.READ, key);
     }
 }

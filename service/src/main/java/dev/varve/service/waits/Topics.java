@@ -1,11 +1,13 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.users.ChannelRights;
 import dev.varve.commands.users.User;
 import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
 import dev.varve.storage.KeyRange;
 import java.util.Collection;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -37,11 +39,10 @@ final class Topics {
         /** The length of a pattern from its first wildcard on, at least 1; 0 for a channel. */
         final int weight;
 
-        /** The number of subscriptions of each user; empty unless this is a pattern. */
-        final Map<String, Integer> users;
-
         private final @Nullable Glob pattern;
-        private volatile int count;
+
+        /** Immutable, because most topics have one user, for whom such a map is far smaller. */
+        private volatile Map<String, Integer> users = Map.of();
 
         Topic(SubscriptionKind kind, String name) {
             this.kind = kind;
@@ -49,7 +50,6 @@ final class Topics {
             this.bytes = Names.bytes(name);
             this.pattern = kind == SubscriptionKind.PATTERN ? new Glob(bytes) : null;
             this.weight = pattern == null ? 0 : Math.max(1, bytes.length - pattern.prefix().length);
-            this.users = pattern == null ? Map.of() : new ConcurrentHashMap<>(2);
         }
 
         boolean isPattern() {
@@ -84,8 +84,9 @@ final class Topics {
             return Objects.requireNonNull(pattern).matches(channel);
         }
 
-        int count() {
-            return count;
+        /** The number of subscriptions of each user. */
+        Map<String, Integer> users() {
+            return users;
         }
     }
 
@@ -130,17 +131,21 @@ final class Topics {
     /** Counts the end of a subscription. */
     void remove(String user, Topic topic) {
         count(user, topic, -1);
-        if (topic.count == 0) {
+        if (topic.users.isEmpty()) {
             of(topic.kind).remove(topic.name);
         }
     }
 
     private static void count(String user, Topic topic, int sign) {
-        int before = topic.count;
-        topic.count = before + sign;
-        if (topic.isPattern()) {
-            topic.users.merge(user, sign, (count, more) -> count + more == 0 ? null : count + more);
-        }
+        Map<String, Integer> users = new HashMap<>(topic.users);
+        users.merge(user, sign, (count, more) -> count + more == 0 ? null : count + more);
+        topic.users = Map.copyOf(users);
+    }
+
+    /** Returns whether the user with a name receives a published message. */
+    boolean receives(String name, byte[] channel, byte[] payload, int scope) {
+        User user = user(name);
+        return user != null && ChannelRights.receives(user, channel, payload, scope);
     }
 
     /** Returns a user with the rights that this node knows, or null. */

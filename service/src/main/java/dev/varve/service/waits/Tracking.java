@@ -464,7 +464,7 @@ public final class Tracking implements AutoCloseable {
         }
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
 
         @Override
         public WriteVisitor visitor() {

@@ -527,7 +527,7 @@ public final class Waiters implements AutoCloseable {
         }
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
 
         @Override
         public Stream<KeyRange> keys() {

@@ -113,5 +113,5 @@ final class RecordEvents implements WriteVisitor {
     }
 
     @Override
-    public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+    public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
 }

@@ -63,7 +63,7 @@ class LogPageTest {
         public void deleteRange(KeyRange range) {}
 
         @Override
-        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
     }
 
     @BeforeEach

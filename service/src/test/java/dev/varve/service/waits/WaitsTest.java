@@ -7,6 +7,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Demand;
+import dev.varve.redis.Publication;
 import dev.varve.redis.RedisCommands;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
@@ -22,6 +23,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
@@ -236,7 +238,10 @@ class WaitsTest {
         assertThat(patterns(channels.open(new Client()), "stranger", 0, 8)).isEqualTo("done");
         AtomicLong steps = new AtomicLong();
 
-        channels.audience().receivers(Names.bytes("news"), new byte[0], false, steps::addAndGet);
+        channels.audience()
+                .receivers(
+                        new Publication(Names.bytes("news"), new byte[0], false, ScopedChannel.BY_NAME),
+                        steps::addAndGet);
 
         assertThat(steps).hasValue(1);
     }

@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  *  4  u8   kind: see {@link FrameKind}
  *  5  u8   flags: 1 first frame of a client write, 2 deadline present, 4 and 8 codec (0 none, 1 LZ4, 2 zstd),
  *              16 attributes present, 32 the deadline is indexed, 64 origin present
- *  6  u16  keyspace: 0 user data, 1 system data, 2 rows, 3 and 4 channels, 5 events; the others are reserved
+ *  6  u16  keyspace: 0 user data, 1 system data, 2 rows, 3, 4 and 6 channels, 5 events; others are reserved
  *  8  u16  length of the key
  * 10  u32  length of the value as stored
  * 14 [u64] deadline in microseconds of cluster time, if flag 2: of a put, when the key ends; of a delete, the deadline
@@ -66,6 +66,9 @@ public final class Frames {
 
     /** The keyspace of a message that is a keyspace event. Its key is the key that it concerns. */
     public static final int EVENTS = 5;
+
+    /** The keyspace of a message with a scope, which replaces 3 and 4 from level 10 on: see {@link ScopedChannel}. */
+    public static final int SCOPED_CHANNELS = 6;
 
     private Frames() {}
 
