@@ -16,14 +16,15 @@ final class PeerCredentials {
             names = "--cluster-secret-file",
             paramLabel = "FILE",
             description = "File with a secret of 16 characters or more, the same on all nodes. Nodes authenticate each"
-                    + " other with it. To change it, put a second secret on a line that starts with 'also-accept:'.")
+                    + " other with it, and encrypt their traffic. To change it, put a second secret on a line that starts"
+                    + " with 'also-accept:'.")
     private @Nullable Path secret;
 
     @Option(
             names = "--raft-tls-cert",
             paramLabel = "FILE",
             description = "Certificate (PEM) of this node, with its --node-id as DNS name or common name. Nodes then"
-                    + " use TLS among themselves.")
+                    + " authenticate each other by mutual TLS.")
     private @Nullable Path certificate;
 
     @Option(

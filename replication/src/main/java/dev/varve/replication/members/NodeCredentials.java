@@ -30,7 +30,7 @@ public record NodeCredentials(
 
     @Override
     public String toString() {
-        return "NodeCredentials[" + (secret == null ? "no secret" : "a secret") + ", " + (tls == null ? "plain" : "TLS")
-                + "]";
+        return "NodeCredentials[" + (secret == null ? "no secret" : "a secret") + ", "
+                + (tls == null ? "no certificate" : "a certificate") + "]";
     }
 }

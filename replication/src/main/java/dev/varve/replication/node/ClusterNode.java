@@ -24,6 +24,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StoreDirectory;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.OwnedFiles;
 import java.io.IOException;
@@ -35,6 +36,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,6 +73,9 @@ public final class ClusterNode implements ServedStore {
     private volatile String http = "";
     private volatile @Nullable Port port;
     private volatile RootReplica replica;
+
+    /** The level of the root's store. The port needs it before the replica exists, and may outlive the store. */
+    private volatile IntSupplier level = () -> 0;
 
     /** The connections and their users. A rebuilt node is a new member, and gets a new port. */
     private record Port(RaftTransport transport, ScanCursors cursors) {}
@@ -187,6 +192,7 @@ public final class ClusterNode implements ServedStore {
                         + ": give the directory of the node with --data, which has the directory 'shards'");
             }
             users = new Users(store.state(), store.state().log().clock()::micros, coldReads);
+            level = store.state()::clusterLevel;
             transport = listen(store, security).child();
         } catch (IOException | RuntimeException | Error e) {
             store.close();
@@ -229,7 +235,7 @@ public final class ClusterNode implements ServedStore {
         TransportOptions defaults = TransportOptions.defaults();
         RaftTransport transport = RaftTransport.start(
                 identity,
-                security,
+                security.refusingClearText(() -> level.getAsInt() >= ClusterLevel.VERSION_0_7),
                 addresses,
                 options.listen(),
                 new TransportOptions(

@@ -1,6 +1,5 @@
 package dev.varve.replication.tls;
 
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
@@ -27,14 +26,10 @@ public final class CertifiedKey {
     private static final Map<String, String> SIGNATURES =
             Map.of("RSA", "SHA256withRSA", "EC", "SHA256withECDSA", "EdDSA", "EdDSA");
 
-    private static final int DER_INTEGER = 0x02;
-    private static final int DER_OCTET_STRING = 0x04;
-    private static final int DER_SEQUENCE = 0x30;
-
     private final CertificateChain chain;
     private final PrivateKey key;
 
-    private CertifiedKey(CertificateChain chain, PrivateKey key) {
+    CertifiedKey(CertificateChain chain, PrivateKey key) {
         this.chain = chain;
         this.key = key;
     }
@@ -80,9 +75,9 @@ public final class CertifiedKey {
             return factory.generatePrivate(new PKCS8EncodedKeySpec(bytes));
         } catch (InvalidKeySpecException notPkcs8) {
             // The JDK reads only PKCS#8, which is a version and an algorithm around a key in PKCS#1 or SEC1.
-            byte[] version = der(DER_INTEGER, new byte[] {0});
+            byte[] version = Der.element(Der.INTEGER, new byte[] {0});
             return factory.generatePrivate(new PKCS8EncodedKeySpec(
-                    der(DER_SEQUENCE, version, algorithm(certified), der(DER_OCTET_STRING, bytes))));
+                    Der.element(Der.SEQUENCE, version, algorithm(certified), Der.element(Der.OCTET_STRING, bytes))));
         }
     }
 
@@ -107,22 +102,6 @@ public final class CertifiedKey {
             length = length << 8 | Byte.toUnsignedInt(in.get());
         }
         return length;
-    }
-
-    /** Encodes a DER element. */
-    private static byte[] der(int tag, byte[]... contents) {
-        int length = Arrays.stream(contents).mapToInt(part -> part.length).sum();
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        out.write(tag);
-        int lengthBytes = Math.max(1, Integer.BYTES - Integer.numberOfLeadingZeros(length) / Byte.SIZE);
-        if (length >= 0x80) {
-            out.write(0x80 | lengthBytes);
-        }
-        for (int i = lengthBytes - 1; i >= 0; i--) {
-            out.write(length >>> (Byte.SIZE * i));
-        }
-        Arrays.stream(contents).forEach(out::writeBytes);
-        return out.toByteArray();
     }
 
     private static boolean isPair(PrivateKey key, PublicKey certified) throws GeneralSecurityException {

@@ -17,6 +17,7 @@ final class CalleeGreeting {
     private final TransportIdentity self;
     private final TransportSecurity security;
     private ByteString challenge = ByteString.EMPTY;
+    private ByteString binding = ByteString.EMPTY;
 
     /** The caller's hello, not yet proven. */
     private @Nullable Hello unproven;
@@ -35,7 +36,7 @@ final class CalleeGreeting {
      * Processes a frame from the caller.
      *
      * @param certified the names for which the caller's certificate is valid; null if it presented none
-     * @return the body of a challenge to send, or null if there is none
+     * @return the body of a challenge to send, or null if there is none. TLS follows it if {@link #awaitsTls} says so
      */
     byte @Nullable [] next(Frame frame, @Nullable Set<String> certified) throws GreetingException {
         Hello before = unproven;
@@ -49,18 +50,34 @@ final class CalleeGreeting {
             }
             admit(hello);
         } else {
-            if (secret == null || caller != null || frame.kind() != MessageKind.PROOF) {
+            if (secret == null || caller != null || awaitsTls() || frame.kind() != MessageKind.PROOF) {
                 throw new GreetingException("a calling node must wait for the answer to its hello");
             }
             ByteString proof = ByteString.copyFrom(frame.body());
             shared = security.accepted().stream()
-                    .filter(each -> each.isProven(proof, ClusterSecret.Side.CALLER, before, challenge, before))
+                    .filter(each -> each.isProven(proof, ClusterSecret.Side.CALLER, before, challenge, before, binding))
                     .findFirst()
                     .orElseThrow(() -> new GreetingException("node '" + before.from() + "' " + OTHER_SECRET
                             + " than node '" + before.to() + "' (--cluster-secret-file)"));
             admit(before);
         }
         return null;
+    }
+
+    /** Returns whether both sides have agreed on {@link SecretTls}, and its session is not {@linkplain #bind bound}. */
+    boolean awaitsTls() {
+        return unproven != null && binding.isEmpty() && security.encryptsWith(unproven.token());
+    }
+
+    /** Lets the proofs cover the channel binding of the TLS session. */
+    void bind(ByteString ofSession) {
+        binding = ofSession;
+    }
+
+    /** Returns why the caller is refused because of clear text, or null. That can change while it is connected. */
+    @Nullable
+    String clearTextRefusal() {
+        return unproven == null ? null : security.clearTextRefusal(unproven.from(), unproven.token());
     }
 
     private Hello check(Frame frame, @Nullable Set<String> certified) throws GreetingException {
@@ -85,7 +102,8 @@ final class CalleeGreeting {
     }
 
     private void admit(Hello hello) throws GreetingException {
-        String refusal = hello.refusal(self);
+        String refusal = clearTextRefusal();
+        refusal = refusal == null ? hello.refusal(self) : refusal;
         if (refusal != null) {
             throw new GreetingException(refusal);
         }
@@ -106,7 +124,9 @@ final class CalleeGreeting {
         }
         Hello hello = new Hello(self.cluster(), self.node(), to.from());
         ClusterSecret secret = shared;
-        return (secret == null ? hello : hello.withToken(secret.proof(ClusterSecret.Side.CALLEE, to, challenge, hello)))
+        return (secret == null
+                        ? hello
+                        : hello.withToken(secret.proof(ClusterSecret.Side.CALLEE, to, challenge, hello, binding)))
                 .encode();
     }
 }

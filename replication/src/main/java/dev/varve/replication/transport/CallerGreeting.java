@@ -1,6 +1,7 @@
 package dev.varve.replication.transport;
 
 import com.google.protobuf.ByteString;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +24,7 @@ final class CallerGreeting {
     private final TransportSecurity security;
     private final Hello hello;
     private ByteString challenge = ByteString.EMPTY;
+    private ByteString binding = ByteString.EMPTY;
     private @Nullable Set<String> certified;
     private @Nullable Hello answer;
 
@@ -54,11 +56,11 @@ final class CallerGreeting {
     /**
      * Processes a frame from the callee.
      *
-     * @return the body of a proof to send, or null if there is none
+     * @return the body of a proof to send, or null if there is none, or if the caller {@link #awaitsTls}
      */
     byte @Nullable [] next(Frame frame) throws GreetingException {
         return switch (frame.kind()) {
-            case CHALLENGE -> proof(frame.body());
+            case CHALLENGE -> challenged(frame.body());
             case HELLO -> {
                 answer = checked(Hello.decode(frame.body()));
                 yield null;
@@ -77,9 +79,8 @@ final class CallerGreeting {
                 : refusal;
     }
 
-    private byte[] proof(byte[] nonce) throws GreetingException {
-        ClusterSecret secret = security.secret();
-        if (secret == null) {
+    private byte @Nullable [] challenged(byte[] nonce) throws GreetingException {
+        if (security.secret() == null) {
             throw new GreetingException("node '" + peer
                     + "' requires the cluster secret, but this node has none: give it --cluster-secret-file");
         }
@@ -87,7 +88,30 @@ final class CallerGreeting {
             throw new GreetingException(NO_NODE);
         }
         challenge = ByteString.copyFrom(nonce);
-        return secret.proof(ClusterSecret.Side.CALLER, hello, challenge, hello).toByteArray();
+        String refusal = clearTextRefusal();
+        if (refusal != null) {
+            throw new GreetingException(refusal);
+        }
+        return awaitsTls() ? null : proof(ByteString.EMPTY);
+    }
+
+    /** Returns whether both sides have agreed on {@link SecretTls}, and the {@link #proof} waits for its handshake. */
+    boolean awaitsTls() {
+        return binding.isEmpty() && security.encryptsWith(challenge);
+    }
+
+    /** Returns the body of the proof, which covers the channel binding of the TLS session. */
+    byte[] proof(ByteString ofSession) {
+        binding = ofSession;
+        return Objects.requireNonNull(security.secret())
+                .proof(ClusterSecret.Side.CALLER, hello, challenge, hello, binding)
+                .toByteArray();
+    }
+
+    /** Returns why the callee is refused because of clear text, or null. That can change while it is connected. */
+    @Nullable
+    String clearTextRefusal() {
+        return security.clearTextRefusal(peer, challenge);
     }
 
     private Hello checked(@Nullable Hello received) throws GreetingException {
@@ -101,7 +125,9 @@ final class CallerGreeting {
         }
         if (secret != null
                 && (challenge.isEmpty()
-                        || !secret.isProven(received.token(), ClusterSecret.Side.CALLEE, hello, challenge, received))) {
+                        || awaitsTls()
+                        || !secret.isProven(
+                                received.token(), ClusterSecret.Side.CALLEE, hello, challenge, received, binding))) {
             throw new GreetingException(
                     "node '" + peer + "' did not prove that it knows the cluster secret (--cluster-secret-file)");
         }

@@ -108,14 +108,23 @@ public final class ClusterEnquiry {
         }
     }
 
-    private static Answer converse(Socket socket, CallerGreeting greeting, @Nullable Set<String> certified)
+    private Answer converse(Socket socket, CallerGreeting greeting, @Nullable Set<String> certified)
             throws IOException, GreetingException {
-        DataInputStream in = new DataInputStream(socket.getInputStream());
         send(socket, MessageKind.HELLO, greeting.begin(certified));
+        return awaitAnswer(socket, greeting);
+    }
+
+    private Answer awaitAnswer(Socket socket, CallerGreeting greeting) throws IOException, GreetingException {
+        DataInputStream in = new DataInputStream(socket.getInputStream());
         while (true) {
             byte[] proof = greeting.next(read(in));
             if (proof != null) {
                 send(socket, MessageKind.PROOF, proof);
+            } else if (greeting.awaitsTls()) {
+                try (SSLSocket secured = security.secretTls().connect(socket)) {
+                    send(secured, MessageKind.PROOF, greeting.proof(SecretTls.binding(secured.getSession())));
+                    return awaitAnswer(secured, greeting);
+                }
             }
             Hello answer = greeting.answer();
             if (answer != null) {

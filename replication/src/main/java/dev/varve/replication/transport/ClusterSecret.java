@@ -105,8 +105,9 @@ final class ClusterSecret {
      * @param challenge the callee's random number, {@value #BYTES} bytes
      * @param callee the callee's hello. It is not known yet when the caller gives its proof; the caller's own hello
      *     takes its place
+     * @param binding that of the connection's {@link SecretTls}; empty without it
      */
-    ByteString proof(Side side, Hello caller, ByteString challenge, Hello callee) {
+    ByteString proof(Side side, Hello caller, ByteString challenge, Hello callee, ByteString binding) {
         try {
             Mac mac = Mac.getInstance(ALGORITHM);
             mac.init(key);
@@ -118,6 +119,7 @@ final class ClusterSecret {
             if (caller.lane() != Lane.ROOT) { // A connection ends the earlier one of its lane.
                 mac.update((byte) caller.lane().code());
             }
+            mac.update(binding.toByteArray());
             return ByteString.copyFrom(mac.doFinal());
         } catch (NoSuchAlgorithmException | InvalidKeyException e) {
             throw new IllegalStateException("every Java has " + ALGORITHM, e);
@@ -125,8 +127,10 @@ final class ClusterSecret {
     }
 
     /** Checks a proof from the other side in constant time. */
-    boolean isProven(ByteString given, Side side, Hello caller, ByteString challenge, Hello callee) {
+    boolean isProven(
+            ByteString given, Side side, Hello caller, ByteString challenge, Hello callee, ByteString binding) {
         return MessageDigest.isEqual(
-                given.toByteArray(), proof(side, caller, challenge, callee).toByteArray());
+                given.toByteArray(),
+                proof(side, caller, challenge, callee, binding).toByteArray());
     }
 }

@@ -323,9 +323,14 @@ final class PeerLink {
             }
         }
 
+        /** Sends the first frame of the connection, or of the TLS session on which the greeting has agreed. */
         private void begin(ChannelHandlerContext context) {
             try {
-                say(context, MessageKind.HELLO, greeting.begin(TlsCredentials.names(context.channel())));
+                if (greeting.awaitsTls()) {
+                    say(context, MessageKind.PROOF, greeting.proof(SecretTls.binding(context.channel())));
+                } else {
+                    say(context, MessageKind.HELLO, greeting.begin(TlsCredentials.names(context.channel())));
+                }
             } catch (GreetingException e) {
                 end(context, String.valueOf(e.getMessage()));
             }
@@ -344,6 +349,11 @@ final class PeerLink {
                 greet(context, frame);
                 return;
             }
+            String refusal = greeting.clearTextRefusal();
+            if (refusal != null) {
+                end(context, refusal);
+                return;
+            }
             switch (frame.kind()) {
                 case RESPONSE -> answered(frame);
                 case FAILURE -> refused(context.channel(), frame);
@@ -357,6 +367,8 @@ final class PeerLink {
                 byte[] proof = greeting.next(frame);
                 if (proof != null) {
                     say(context, MessageKind.PROOF, proof);
+                } else if (greeting.awaitsTls()) {
+                    network.security.secretTls().start(context.channel(), true);
                 } else {
                     decoder.trust();
                     greeted(context.channel());

@@ -115,10 +115,14 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
     @Override
     protected void channelRead0(ChannelHandlerContext context, Frame frame) {
+        String refusal = greeting.clearTextRefusal();
         if (ended) {
             frame.release();
         } else if (peer == null) {
             greet(frame);
+        } else if (refusal != null) {
+            frame.release();
+            refuse(refusal);
         } else if (frame.isSkipped()) {
             busy(frame, "it has no free memory for a large message (--memory)");
         } else if (frame.kind() == MessageKind.REQUEST) {
@@ -130,8 +134,17 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     private void greet(Frame frame) {
+        if (greeting.awaitsTls() && SecretTls.isShakingHands(channel)) { // No refusal could be sent now.
+            server.refused(channel, "a calling node must wait for the answer to its hello");
+            end(false);
+            TlsCredentials.abort(channel);
+            return;
+        }
         byte[] challenge;
         try {
+            if (greeting.awaitsTls()) {
+                greeting.bind(SecretTls.binding(channel));
+            }
             challenge = greeting.next(frame, TlsCredentials.names(channel));
         } catch (GreetingException e) {
             refuse(String.valueOf(e.getMessage()));
@@ -139,6 +152,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         }
         if (challenge != null) {
             var _ = channel.writeAndFlush(FrameFormat.encode(channel.alloc(), MessageKind.CHALLENGE, 0, challenge));
+            if (greeting.awaitsTls()) {
+                network.security.secretTls().start(channel, false);
+            }
         }
         Hello caller = greeting.caller();
         if (caller == null) {

@@ -143,14 +143,20 @@ public final class TlsCredentials {
     }
 
     private static SslContextBuilder trusting(SslContextBuilder builder, CertificateChain authorities) {
-        return builder.trustManager(authorities.certificates())
-                .sslProvider(SslProvider.JDK)
-                .protocols(PROTOCOL);
+        return withProtocol(builder).trustManager(authorities.certificates());
+    }
+
+    static SslContextBuilder withProtocol(SslContextBuilder builder) {
+        return builder.sslProvider(SslProvider.JDK).protocols(PROTOCOL);
     }
 
     /** Returns the TLS handler for a connection that this node makes or accepts. */
     SslHandler handler(ByteBufAllocator allocator, boolean calls) {
-        SslHandler handler = (calls ? contexts.caller() : contexts.callee()).newHandler(allocator);
+        return handler(calls ? contexts.caller() : contexts.callee(), allocator);
+    }
+
+    static SslHandler handler(SslContext context, ByteBufAllocator allocator) {
+        SslHandler handler = context.newHandler(allocator);
         handler.setHandshakeTimeoutMillis(0); // The ConnectLimit covers the handshake.
         return handler;
     }
@@ -186,7 +192,11 @@ public final class TlsCredentials {
      * its certificate.
      */
     SSLSocket connect(Socket socket) throws IOException {
-        SSLSocket secured = (SSLSocket) ((JdkSslContext) contexts.caller())
+        return connect(contexts.caller(), socket);
+    }
+
+    static SSLSocket connect(SslContext caller, Socket socket) throws IOException {
+        SSLSocket secured = (SSLSocket) ((JdkSslContext) caller)
                 .context()
                 .getSocketFactory()
                 .createSocket(socket, socket.getInetAddress().getHostAddress(), socket.getPort(), true);
@@ -249,8 +259,9 @@ public final class TlsCredentials {
     static String words(Throwable failure, @Nullable TlsCredentials own) {
         Throwable cause =
                 failure instanceof DecoderException && failure.getCause() != null ? failure.getCause() : failure;
+        String remedy = own == null ? "" : ": give --raft-tls-cert to all nodes, or to none";
         if (cause instanceof NotSslRecordException) {
-            return "this node uses TLS, but the peer does not: give --raft-tls-cert to all nodes, or to none";
+            return "this node uses TLS, but the peer does not" + remedy;
         }
         for (Throwable each = cause; each != null; each = each.getCause()) {
             if (each instanceof CertificateExpiredException) {
@@ -271,12 +282,12 @@ public final class TlsCredentials {
                 return String.valueOf(e.getMessage());
             }
             String failed = "the TLS handshake failed: " + cause.getMessage();
-            return mentions(cause, ABOUT_CERTIFICATES)
+            return own != null && mentions(cause, ABOUT_CERTIFICATES)
                     ? failed + ": do both nodes have a --raft-tls-cert signed by an authority of --raft-tls-ca?"
                     : failed;
         }
         if (cause instanceof ClosedChannelException) {
-            return "the peer ended the TLS handshake: give --raft-tls-cert to all nodes, or to none";
+            return "the peer ended the TLS handshake" + remedy;
         }
         // Netty puts the name of the system call before the message of the operating system.
         return cause instanceof IOException && cause.getMessage() != null

@@ -2,7 +2,9 @@ package dev.varve.replication.transport;
 
 import com.google.protobuf.ByteString;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -10,22 +12,35 @@ import org.jspecify.annotations.Nullable;
  * How the nodes of a cluster prove their identity to each other: with a shared secret, with certificates (TLS), with
  * both, or not at all. A node that has a secret or certificate requires one from every peer.
  *
- * <p>The secret alone keeps out nodes that do not know it. It does not encrypt the traffic, and does not protect it
- * from somebody who can modify it in transit. TLS does both. Thread-safe.
+ * <p>Nodes with a secret and no certificates encrypt by {@link SecretTls}. Version 0.6.0 cannot, so they talk to it in
+ * clear text until that is {@linkplain #refusingClearText refused}. Thread-safe.
  */
 public final class TransportSecurity {
 
-    private static final TransportSecurity NONE = new TransportSecurity(List.of(), null, null);
+    private static final TransportSecurity NONE = new TransportSecurity(List.of(), null, null, null, () -> false);
 
     private final List<ClusterSecret> secrets;
     private final @Nullable TlsCredentials tls;
+    private final @Nullable SecretTls secretTls;
     private final @Nullable RandomGenerator random;
+    private final BooleanSupplier refusesClearText;
+
+    /** One key serves all nodes of a process, since it identifies none of them. */
+    private static final class Shared {
+        static final SecretTls TLS = new SecretTls();
+    }
 
     private TransportSecurity(
-            List<ClusterSecret> secrets, @Nullable TlsCredentials tls, @Nullable RandomGenerator random) {
+            List<ClusterSecret> secrets,
+            @Nullable TlsCredentials tls,
+            @Nullable SecretTls secretTls,
+            @Nullable RandomGenerator random,
+            BooleanSupplier refusesClearText) {
         this.secrets = secrets;
         this.tls = tls;
+        this.secretTls = secretTls;
         this.random = random;
+        this.refusesClearText = refusesClearText;
     }
 
     /** Requires no proof. Use this only in networks that nobody else can reach. */
@@ -42,7 +57,32 @@ public final class TransportSecurity {
      * @throws IllegalArgumentException if that text is invalid
      */
     public static TransportSecurity of(@Nullable String secret, @Nullable TlsCredentials tls, RandomGenerator random) {
-        return new TransportSecurity(secret == null ? List.of() : ClusterSecret.parse(secret), tls, random);
+        List<ClusterSecret> secrets = secret == null ? List.of() : ClusterSecret.parse(secret);
+        return new TransportSecurity(
+                secrets, tls, secret == null || tls != null ? null : Shared.TLS, random, () -> false);
+    }
+
+    /** Returns these credentials for a node that talks to no peer in clear text while a condition holds. */
+    public TransportSecurity refusingClearText(BooleanSupplier condition) {
+        return new TransportSecurity(secrets, tls, secretTls, random, condition);
+    }
+
+    /** Returns whether the random number of a peer says that both nodes use {@link SecretTls}. */
+    boolean encryptsWith(ByteString nonce) {
+        return secretTls != null && SecretTls.isMarked(nonce);
+    }
+
+    /** Requires that the nodes {@linkplain #encryptsWith have agreed} on it. */
+    SecretTls secretTls() {
+        return Objects.requireNonNull(secretTls);
+    }
+
+    /** Returns why this node refuses a peer because of clear text, or null. */
+    @Nullable
+    String clearTextRefusal(String peer, ByteString nonce) {
+        return secretTls == null || SecretTls.isMarked(nonce) || !refusesClearText.getAsBoolean()
+                ? null
+                : "node '" + peer + "' does not encrypt, but a cluster at level 10 refuses clear text: upgrade it";
     }
 
     /** Returns the secret with which this node calls others, or null if it has none. */
@@ -71,7 +111,7 @@ public final class TransportSecurity {
         }
         byte[] bytes = new byte[ClusterSecret.BYTES];
         random.nextBytes(bytes);
-        return ByteString.copyFrom(bytes);
+        return secretTls == null ? ByteString.copyFrom(bytes) : SecretTls.mark(ByteString.copyFrom(bytes));
     }
 
     /** Checks that the certificate a node presented contains the node's name. */

@@ -58,9 +58,10 @@ class HelloTest {
     void theVersionsThatAreSpokenAreNoPartOfTheProof() {
         ClusterSecret secret = new ClusterSecret("a secret of the nodes");
         ByteString challenge = ByteString.copyFrom(new byte[ClusterSecret.BYTES]);
-        ByteString proof = secret.proof(ClusterSecret.Side.CALLEE, HELLO, challenge, HELLO);
+        ByteString proof = secret.proof(ClusterSecret.Side.CALLEE, HELLO, challenge, HELLO, ByteString.EMPTY);
 
-        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLEE, speaking(1, 9), challenge, speaking(1, 9)))
+        assertThat(secret.isProven(
+                        proof, ClusterSecret.Side.CALLEE, speaking(1, 9), challenge, speaking(1, 9), ByteString.EMPTY))
                 .isTrue();
     }
 }

@@ -315,12 +315,12 @@ class ShardTransportTest {
         ByteString challenge = ByteString.copyFrom(new byte[ClusterSecret.BYTES]);
         Hello root = new Hello("c1", "a", "b");
         Hello calls = root.on(Lane.CALLS);
-        ByteString proof = secret.proof(ClusterSecret.Side.CALLER, calls, challenge, calls);
+        ByteString proof = secret.proof(ClusterSecret.Side.CALLER, calls, challenge, calls, ByteString.EMPTY);
 
         assertThat(Hello.decode(calls.encode())).isEqualTo(calls);
-        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, calls, challenge, calls))
+        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, calls, challenge, calls, ByteString.EMPTY))
                 .isTrue();
-        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, root, challenge, root))
+        assertThat(secret.isProven(proof, ClusterSecret.Side.CALLER, root, challenge, root, ByteString.EMPTY))
                 .isFalse();
     }
 

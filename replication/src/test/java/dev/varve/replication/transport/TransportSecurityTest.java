@@ -111,8 +111,10 @@ class TransportSecurityTest {
         String lines = SECRET + "\r\n" + ANOTHER;
         Hello hello = new Hello("", "a", "b");
         assertThat(secret(lines).secret())
-                .extracting(each -> each.proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello))
-                .isEqualTo(new ClusterSecret(lines).proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello));
+                .extracting(
+                        each -> each.proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello, ByteString.EMPTY))
+                .isEqualTo(new ClusterSecret(lines)
+                        .proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello, ByteString.EMPTY));
         assertThat(call(secret(SECRET), secret(lines))).contains("different cluster secret");
     }
 
@@ -136,8 +138,10 @@ class TransportSecurityTest {
         String marked = "\uFEFF" + SECRET;
         Hello hello = new Hello("", "a", "b");
         assertThat(secret(marked).secret())
-                .extracting(each -> each.proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello))
-                .isEqualTo(new ClusterSecret(marked).proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello));
+                .extracting(
+                        each -> each.proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello, ByteString.EMPTY))
+                .isEqualTo(new ClusterSecret(marked)
+                        .proof(ClusterSecret.Side.CALLER, hello, ByteString.EMPTY, hello, ByteString.EMPTY));
     }
 
     /** The callee may be of version 0.6.0, and have the same secret without the mark. */
@@ -189,19 +193,21 @@ class TransportSecurityTest {
     @Test
     void whatProvedTheSecretOnceProvesNothingOnAnotherConnection() throws Exception {
         RaftTransport b = peers.start("b", secret(SECRET));
-        CallerGreeting greeting = new CallerGreeting(new Hello("", "a", "b"), secret(SECRET));
-        byte[] hello = greeting.begin(null);
+        Hello hello = new Hello("", "a", "b").withToken(ByteString.copyFrom(new byte[ClusterSecret.BYTES]));
         byte[] proof;
         try (Stranger first = Stranger.connected(b.address())) {
-            first.send(frame(MessageKind.HELLO, hello));
-            proof = greeting.next(new Frame(MessageKind.CHALLENGE, 0, 0, first.readFrame()));
-            first.send(frame(MessageKind.PROOF, proof == null ? new byte[0] : proof));
+            first.send(frame(MessageKind.HELLO, hello.encode()));
+            ByteString challenge = ByteString.copyFrom(first.readFrame());
+            proof = new ClusterSecret(SECRET)
+                    .proof(ClusterSecret.Side.CALLER, hello, challenge, hello, ByteString.EMPTY)
+                    .toByteArray();
+            first.send(frame(MessageKind.PROOF, proof));
             assertThat(first.readToEnd()).contains(Peers.CLUSTER);
         }
         try (Stranger second = Stranger.connected(b.address())) {
-            second.send(frame(MessageKind.HELLO, hello));
+            second.send(frame(MessageKind.HELLO, hello.encode()));
             second.readFrame();
-            second.send(frame(MessageKind.PROOF, proof == null ? new byte[0] : proof));
+            second.send(frame(MessageKind.PROOF, proof));
             assertThat(second.readToEnd()).doesNotContain(Peers.CLUSTER).contains("different cluster secret");
         }
     }
