@@ -88,6 +88,14 @@ public final class Frame {
         return context;
     }
 
+    /** Returns whether a statement of Lua has called this builtin function, so that nothing reads its results. */
+    public boolean dropsResults() {
+        return caller != null
+                && caller.closure != null
+                && caller.site instanceof FunctionCall call
+                && call.dropsResults;
+    }
+
     // ---- Arguments ----
 
     /** Returns the number of arguments. */

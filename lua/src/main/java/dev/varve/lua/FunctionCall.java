@@ -10,6 +10,9 @@ final class FunctionCall extends Expression {
     private final Expression[] arguments;
     private final @Nullable Name callee;
 
+    /** Whether the call is a statement. Set while the chunk is parsed. */
+    boolean dropsResults;
+
     FunctionCall(int line, Expression target, @Nullable String method, Expression[] arguments) {
         super(line, join(arguments, target));
         this.target = target;

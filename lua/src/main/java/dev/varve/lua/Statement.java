@@ -146,6 +146,7 @@ abstract class Statement extends Node {
         Invocation(FunctionCall call) {
             super(0, call);
             this.call = call;
+            call.dropsResults = true;
         }
 
         @Override

@@ -12,16 +12,18 @@ public final class Call extends Arguments {
 
     private final KeyView view;
     private final RedisNode node;
+    private final @Nullable Origin origin;
 
     /** Creates a call outside a server. */
     public Call(Arguments arguments, Database database, KeyView view) {
-        this(arguments, database, view, new RedisNode());
+        this(arguments, database, view, new RedisNode(), null);
     }
 
-    public Call(Arguments arguments, Database database, KeyView view, RedisNode node) {
+    public Call(Arguments arguments, Database database, KeyView view, RedisNode node, @Nullable Origin origin) {
         super(arguments, database);
         this.view = view;
         this.node = node;
+        this.origin = origin;
     }
 
     public KeyView view() {
@@ -31,6 +33,12 @@ public final class Call extends Arguments {
     /** The node that runs the command. For a write, this is the leader. */
     public RedisNode node() {
         return node;
+    }
+
+    /** The client's node, if its subscribers count for {@code PUBLISH}; otherwise null. */
+    @Nullable
+    Origin origin() {
+        return origin;
     }
 
     /**

@@ -53,7 +53,7 @@ final class GeoCommands {
             zadd.add(call.bytes(i + 2));
         }
         Arguments arguments = new Arguments(zadd.toArray(byte[][]::new));
-        SortedSetCommands.add(new Call(arguments, call.database(), call.view(), call.node()), out, false);
+        SortedSetCommands.add(new Call(arguments, call.database(), call.view(), call.node(), null), out, false);
     }
 
     private static void geopos(Call call, ReplyWriter out) {

@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.users.ChannelRights;
+import dev.varve.commands.users.User;
 import dev.varve.redis.RedisCommand.Flag;
 
 /** The commands that publish. A message is part of a write, so transactions and scripts can publish as well. */
@@ -29,9 +30,18 @@ public final class Publishing {
         byte[] message = call.bytes(2);
         int scope =
                 call.view().publish(channel, message, sharded, call.database().number());
-        out.integer(call.node()
-                .audience()
-                .receivers(new Publication(channel, message, sharded, scope), call.view()::spend));
+        Publication sent = new Publication(channel, message, sharded, scope);
+        Audience audience = call.node().audience();
+        Origin origin = call.origin();
+        long elsewhere = origin == null ? 0 : audience.receiversAt(origin, sent, call.view());
+        out.integer(elsewhere + audience.receivers(sent, call.view()::spend));
+    }
+
+    /** Returns the message that a user's command is going to publish. */
+    static Publication expected(RedisCommand command, Arguments arguments, User user) {
+        byte[] channel = arguments.bytes(1);
+        int scope = ChannelRights.scope(user, channel, arguments.database().number());
+        return new Publication(channel, arguments.bytes(2), command.name().equals("spublish"), scope);
     }
 
     /**

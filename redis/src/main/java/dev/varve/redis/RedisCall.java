@@ -4,6 +4,7 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
@@ -16,10 +17,13 @@ import org.jspecify.annotations.Nullable;
  * A Redis command as an operation. It calls the command's function, and its result is the encoded reply. So a new
  * command needs no codec. Immutable.
  */
-public final class RedisCall implements EncodedOperation, Task {
+public final class RedisCall implements EncodedOperation, Task, Origin.Publisher {
 
-    /** An optional byte after the arguments. */
+    /** An optional byte after the arguments. The origin may follow it. */
     private static final byte IN_PIPELINE = 1;
+
+    private static final byte[] ONLY_IN_PIPELINE = {IN_PIPELINE};
+    private static final byte[] NOTHING = {};
 
     private final RedisCommand command;
     private final Arguments arguments;
@@ -27,6 +31,7 @@ public final class RedisCall implements EncodedOperation, Task {
     private final RedisNode node;
     private final boolean untilKnown;
     private final boolean inPipeline;
+    private final @Nullable Origin origin;
 
     /** The operations of a command that has a {@link PlanFunction}. They are made before any lock is taken. */
     private final @Nullable Plan plan;
@@ -41,7 +46,7 @@ public final class RedisCall implements EncodedOperation, Task {
      */
     public RedisCall(RedisCommand command, Arguments arguments, boolean version3, RedisNode node) {
         EmptyKey.check(command, arguments);
-        this(command, arguments, version3, node, false, false);
+        this(command, arguments, version3, node, false, false, null);
     }
 
     private RedisCall(
@@ -50,13 +55,15 @@ public final class RedisCall implements EncodedOperation, Task {
             boolean version3,
             RedisNode node,
             boolean untilKnown,
-            boolean inPipeline) {
+            boolean inPipeline,
+            @Nullable Origin origin) {
         this.command = command;
         this.arguments = arguments;
         this.version3 = version3;
         this.node = node;
         this.untilKnown = untilKnown;
         this.inPipeline = inPipeline;
+        this.origin = origin;
         this.plan = command.function() instanceof PlanFunction planned
                 ? planned.planner().plan(arguments)
                 : null;
@@ -74,7 +81,7 @@ public final class RedisCall implements EncodedOperation, Task {
 
     /** Returns this call for a blocked client; see {@link #isRepeatedUntilKnown}. */
     public RedisCall untilKnown() {
-        return new RedisCall(command, arguments, version3, node, true, inPipeline);
+        return new RedisCall(command, arguments, version3, node, true, inPipeline, origin);
     }
 
     @Override
@@ -89,7 +96,7 @@ public final class RedisCall implements EncodedOperation, Task {
         ReplyBytes out = new ReplyBytes(version3, view);
         try {
             if (plan == null) {
-                command.function().run(new Call(arguments, arguments.database(), view, node), out);
+                command.function().run(new Call(arguments, arguments.database(), view, node, origin), out);
             } else {
                 plan.run(view, out);
             }
@@ -107,7 +114,7 @@ public final class RedisCall implements EncodedOperation, Task {
 
     @Override
     public byte @Nullable [] homeKey() {
-        return command.category().equals(Publishing.CATEGORY) ? arguments.bytes(1) : EncodedOperation.super.homeKey();
+        return publishes() ? arguments.bytes(1) : EncodedOperation.super.homeKey();
     }
 
     @Override
@@ -187,7 +194,25 @@ public final class RedisCall implements EncodedOperation, Task {
 
     @Override
     public EncodedOperation inPipeline() {
-        return new RedisCall(command, arguments, version3, node, untilKnown, true);
+        return new RedisCall(command, arguments, version3, node, untilKnown, true, origin);
+    }
+
+    @Override
+    public EncodedOperation from(Origin.Source source) {
+        return publishes()
+                ? new RedisCall(
+                        command, arguments, version3, node, untilKnown, inPipeline, source.of(command, arguments))
+                : this;
+    }
+
+    private boolean publishes() {
+        return command.category().equals(Publishing.CATEGORY);
+    }
+
+    /** Two nodes that ask each other must keep threads for the answers. */
+    @Override
+    public @Nullable ThreadShare share() {
+        return origin != null && origin.receivers() == Origin.UNCOUNTED ? node.share() : null;
     }
 
     @Override
@@ -199,12 +224,22 @@ public final class RedisCall implements EncodedOperation, Task {
 
     @Override
     public byte[] encode() {
-        ByteBuffer out = ByteBuffer.allocate(2 + arguments.encodedBytes() + (inPipeline ? 1 : 0));
+        byte[] end = end();
+        ByteBuffer out = ByteBuffer.allocate(2 + arguments.encodedBytes() + end.length);
         arguments.encode(out.put(RedisNode.CALL).put((byte) (version3 ? 3 : 2)));
-        if (inPipeline) {
-            out.put(IN_PIPELINE);
+        return out.put(end).array();
+    }
+
+    /** Returns the optional bytes after the arguments. */
+    private byte[] end() {
+        if (origin == null) {
+            return inPipeline ? ONLY_IN_PIPELINE : NOTHING;
         }
-        return out.array();
+        byte[] from = Origin.encode(origin);
+        return ByteBuffer.allocate(1 + from.length)
+                .put(inPipeline ? IN_PIPELINE : 0)
+                .put(from)
+                .array();
     }
 
     @Override
@@ -212,8 +247,8 @@ public final class RedisCall implements EncodedOperation, Task {
         List<byte[]> pieces = new ArrayList<>();
         pieces.add(new byte[] {RedisNode.CALL, (byte) (version3 ? 3 : 2)});
         arguments.encode(pieces);
-        if (inPipeline) {
-            pieces.add(new byte[] {IN_PIPELINE});
+        if (inPipeline || origin != null) {
+            pieces.add(end());
         }
         return pieces;
     }
@@ -225,6 +260,7 @@ public final class RedisCall implements EncodedOperation, Task {
         if (command == null || !command.accepts(arguments.size())) {
             throw new IllegalArgumentException("unknown Redis command: " + arguments.shown(0));
         }
-        return new RedisCall(command, arguments, version3, node, false, in.hasRemaining() && in.get() == IN_PIPELINE);
+        boolean inPipeline = in.hasRemaining() && in.get() == IN_PIPELINE;
+        return new RedisCall(command, arguments, version3, node, false, inPipeline, Origin.decode(in));
     }
 }

@@ -2,8 +2,10 @@ package dev.varve.redis;
 
 import dev.varve.commands.UploadStep;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.sharing.ThreadShare;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What commands need of the node on which they run. Every server has one, also without a port for Redis clients,
@@ -20,6 +22,17 @@ public final class RedisNode implements EncodedOperation.Decoder {
     private volatile Audience audience = Audience.NOBODY;
     private volatile Cursors cursors = Cursors.NONE;
     private volatile KeyStretches stretches = KeyStretches.NONE;
+    private volatile @Nullable ThreadShare share;
+
+    /** The part of the read pool for runs that may take long, or wait for another node's pool; null for all of it. */
+    @Nullable
+    ThreadShare share() {
+        return share;
+    }
+
+    public void setShare(ThreadShare ofPool) {
+        share = ofPool;
+    }
 
     /** The subscribers of this node. */
     Audience audience() {

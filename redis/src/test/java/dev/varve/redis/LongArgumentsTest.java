@@ -40,7 +40,7 @@ class LongArgumentsTest {
                 .map(word -> word.replace("LONG", "0".repeat(LONG_BYTES)).getBytes(US_ASCII))
                 .toArray(byte[][]::new);
         RedisCommand command = Objects.requireNonNull(RedisCommands.find(all[0]));
-        Call call = new Call(new Arguments(all), Database.FIRST, view, new RedisNode());
+        Call call = new Call(new Arguments(all), Database.FIRST, view);
         var _ = catchThrowable(() -> command.function().run(call, new ReplyBytes(false))); // Loads the classes.
         long before = threads.getCurrentThreadAllocatedBytes();
 

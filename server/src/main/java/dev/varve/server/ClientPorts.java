@@ -29,6 +29,7 @@ import dev.varve.service.feeds.ShardLogs;
 import dev.varve.service.journal.Journal;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.routing.ShardReads;
+import dev.varve.service.waits.ClusterAudience;
 import dev.varve.service.waits.WaitingMemory;
 import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
@@ -160,7 +161,7 @@ final class ClientPorts {
                 admin.questions(),
                 new WaitingMemory(loops.network().memory().large()),
                 options.respOptions().databases());
-        scripts.node().setAudience(waits.channels().audience());
+        scripts.node().setAudience(ClusterAudience.of(waits.channels(), served, admin.questions(), pool));
         scripts.node().setCursors(new NodeCursors(served));
         scripts.functions().setLibraries(admin.libraries()::known);
         ScriptKill.answer(admin.questions(), scripts);

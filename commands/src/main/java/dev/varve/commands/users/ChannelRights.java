@@ -119,6 +119,12 @@ public final class ChannelRights {
         return scope == ScopedChannel.BY_NAME ? user.may(Right.Kind.READ, channel) : readsIn(user, scope, channel);
     }
 
+    /** Returns the beginning of a message on which its receivers can depend. No right has a longer prefix. */
+    public static byte[] decidingPart(byte[] channel, byte[] message) {
+        return Arrays.copyOf(
+                message, startsWith(channel, NOTIFIED) ? Math.min(message.length, Character.MAX_VALUE) : 0);
+    }
+
     /**
      * Returns the key that a message names. Patterns such as {@code __key*__:*} also match channels of other forms, so
      * such a channel stands for the key of its own name.
@@ -129,10 +135,9 @@ public final class ChannelRights {
             return channel;
         }
         boolean isInChannel = parts.group("kind").equals("space");
-        int length = Math.min(message.length, Character.MAX_VALUE); // No right has a longer prefix.
         return key(
                 parts.group("database"),
-                isInChannel ? parts.group("rest") : new String(message, 0, length, ISO_8859_1));
+                isInChannel ? parts.group("rest") : new String(decidingPart(channel, message), ISO_8859_1));
     }
 
     private static byte[] key(String database, String name) {

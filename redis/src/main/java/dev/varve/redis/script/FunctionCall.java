@@ -11,11 +11,13 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Origin;
 import dev.varve.redis.ReplyBytes;
 import dev.varve.storage.StoreException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A call of a function. It travels with the function's name, and the node that runs it finds the library. So it sees
@@ -36,8 +38,14 @@ final class FunctionCall extends LuaCall {
     /** The name of the function, or the code of a library. */
     private final byte[] text;
 
-    FunctionCall(Scripts scripts, byte[] text, Arguments arguments, int flags, int timeLimitMillis) {
-        super(scripts, arguments, flags, timeLimitMillis);
+    FunctionCall(
+            Scripts scripts,
+            byte[] text,
+            Arguments arguments,
+            int flags,
+            int timeLimitMillis,
+            @Nullable Origin origin) {
+        super(scripts, arguments, flags, timeLimitMillis, origin);
         this.text = text;
     }
 
@@ -93,12 +101,17 @@ final class FunctionCall extends LuaCall {
 
     @Override
     public EncodedOperation inPipeline() {
-        return new FunctionCall(scripts, text, arguments, flags | IN_PIPELINE, timeLimitMillis);
+        return new FunctionCall(scripts, text, arguments, flags | IN_PIPELINE, timeLimitMillis, origin);
     }
 
     @Override
     public EncodedOperation complete(Collection<String> carried) {
-        return new FunctionCall(scripts, text, arguments, flags & ~IN_PIPELINE, timeLimitMillis);
+        return new FunctionCall(scripts, text, arguments, flags & ~IN_PIPELINE, timeLimitMillis, origin);
+    }
+
+    @Override
+    public EncodedOperation from(Origin.Source source) {
+        return new FunctionCall(scripts, text, arguments, flags, timeLimitMillis, source.uncounted());
     }
 
     // ---- Between nodes ----
@@ -110,13 +123,15 @@ final class FunctionCall extends LuaCall {
 
     @Override
     public byte[] encode() {
-        ByteBuffer out = ByteBuffer.allocate(2 + 2 * Integer.BYTES + text.length + arguments.encodedBytes());
+        byte[] end = Origin.encode(origin);
+        ByteBuffer out =
+                ByteBuffer.allocate(2 + 2 * Integer.BYTES + text.length + arguments.encodedBytes() + end.length);
         arguments.encode(out.put(TAG)
                 .put((byte) flags)
                 .putInt(timeLimitMillis)
                 .putInt(text.length)
                 .put(text));
-        return out.array();
+        return out.put(end).array();
     }
 
     /** Reads a call after its tag. */
@@ -124,6 +139,6 @@ final class FunctionCall extends LuaCall {
         int flags = Byte.toUnsignedInt(in.get());
         int timeLimitMillis = in.getInt();
         byte[] text = take(in, in.getInt());
-        return new FunctionCall(scripts, text, Arguments.decode(in), flags, timeLimitMillis);
+        return new FunctionCall(scripts, text, Arguments.decode(in), flags, timeLimitMillis, Origin.decode(in));
     }
 }

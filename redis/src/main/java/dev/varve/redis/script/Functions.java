@@ -72,7 +72,7 @@ public final class Functions {
     }
 
     private FunctionCall call(byte[] text, Arguments arguments, int flags) {
-        return new FunctionCall(scripts, text, arguments, flags, (int) scripts.timeLimitMillis());
+        return new FunctionCall(scripts, text, arguments, flags, (int) scripts.timeLimitMillis(), null);
     }
 
     /**

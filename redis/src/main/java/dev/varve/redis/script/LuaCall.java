@@ -8,6 +8,7 @@ import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Origin;
 import dev.varve.redis.ReplyBytes;
 import dev.varve.storage.memory.Allocator;
 import java.nio.BufferUnderflowException;
@@ -17,9 +18,10 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** A call of a script or a function as an operation. Its result is the encoded reply. Thread-safe. */
-abstract sealed class LuaCall implements EncodedOperation permits ScriptCall, FunctionCall {
+abstract sealed class LuaCall implements EncodedOperation, Origin.Publisher permits ScriptCall, FunctionCall {
 
     static final int VERSION_3 = 1;
     static final int READ_ONLY = 2;
@@ -39,15 +41,18 @@ abstract sealed class LuaCall implements EncodedOperation permits ScriptCall, Fu
     /** The limit of the client's node, which also waits that long for the reply. */
     final int timeLimitMillis;
 
+    final @Nullable Origin origin;
+
     private final List<byte[]> keys;
 
     /** A run may be repeated, also when a pipeline is split, so the call remembers this. */
     private volatile boolean killed;
 
-    LuaCall(Scripts scripts, Arguments arguments, int flags, int timeLimitMillis) {
+    LuaCall(Scripts scripts, Arguments arguments, int flags, int timeLimitMillis, @Nullable Origin origin) {
         this.scripts = scripts;
         this.arguments = arguments;
         this.flags = flags;
+        this.origin = origin;
         this.timeLimitMillis = timeLimitMillis;
         int count = countKeys(arguments);
         this.keys = new ArrayList<>(count);

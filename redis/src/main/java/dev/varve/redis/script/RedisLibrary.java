@@ -62,7 +62,7 @@ final class RedisLibrary {
     private static @Nullable Object call(Frame frame, boolean raises) {
         LuaTable error;
         try {
-            LuaReply reply = ScriptRun.of(frame).call(arguments(frame));
+            LuaReply reply = ScriptRun.of(frame).call(arguments(frame), frame.dropsResults());
             if (!reply.isError() || !raises) {
                 return reply.value();
             }

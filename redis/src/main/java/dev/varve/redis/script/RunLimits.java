@@ -2,9 +2,11 @@ package dev.varve.redis.script;
 
 import dev.varve.commands.operations.KeyView;
 import dev.varve.lua.Supervisor;
+import dev.varve.redis.Origin;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Allocator;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Holds one run of a script to its limits of time and memory, and passes its work on to the view, which stops a quick
@@ -64,6 +66,12 @@ final class RunLimits implements Supervisor, AutoCloseable {
     /** Returns the failure of a script that exceeds a limit. It fails the whole write. */
     static StoreException exceeded(String reason) {
         return new StoreException(StoreException.Kind.TOO_LARGE, reason + "; nothing was written");
+    }
+
+    /** The node of the script's client, or null; see {@link Origin}. */
+    @Nullable
+    Origin origin() {
+        return call.origin;
     }
 
     /** Checks the limits before the script starts. Earlier scripts of the group may have used them up. */

@@ -5,6 +5,7 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
+import dev.varve.redis.Origin;
 import dev.varve.redis.ReplyBytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -36,8 +37,9 @@ final class ScriptCall extends LuaCall {
             @Nullable Script script,
             Arguments arguments,
             int flags,
-            int timeLimitMillis) {
-        super(scripts, arguments, flags, timeLimitMillis);
+            int timeLimitMillis,
+            @Nullable Origin origin) {
+        super(scripts, arguments, flags, timeLimitMillis, origin);
         this.name = name;
         this.script = script;
     }
@@ -73,14 +75,19 @@ final class ScriptCall extends LuaCall {
 
     @Override
     public EncodedOperation inPipeline() {
-        return new ScriptCall(scripts, name, script, arguments, flags | IN_PIPELINE, timeLimitMillis);
+        return new ScriptCall(scripts, name, script, arguments, flags | IN_PIPELINE, timeLimitMillis, origin);
     }
 
     @Override
     public EncodedOperation complete(Collection<String> carried) {
         int text = carried.contains(name) ? 0 : WITH_TEXT; // The leader keeps the text of the first call.
         carried.add(name);
-        return new ScriptCall(scripts, name, script, arguments, (flags & ~IN_PIPELINE) | text, timeLimitMillis);
+        return new ScriptCall(scripts, name, script, arguments, (flags & ~IN_PIPELINE) | text, timeLimitMillis, origin);
+    }
+
+    @Override
+    public EncodedOperation from(Origin.Source source) {
+        return new ScriptCall(scripts, name, script, arguments, flags, timeLimitMillis, source.uncounted());
     }
 
     // ---- Between nodes ----
@@ -93,11 +100,12 @@ final class ScriptCall extends LuaCall {
     @Override
     public byte[] encode() {
         byte[] text = sentText();
+        byte[] end = Origin.encode(origin);
         ByteBuffer out = ByteBuffer.allocate(
-                2 + 2 * Integer.BYTES + Script.NAME_LENGTH + text.length + arguments.encodedBytes());
+                2 + 2 * Integer.BYTES + Script.NAME_LENGTH + text.length + arguments.encodedBytes() + end.length);
         out.put(TAG).put((byte) flags).putInt(timeLimitMillis).put(name.getBytes(StandardCharsets.US_ASCII));
         arguments.encode(out.putInt(text.length).put(text));
-        return out.array();
+        return out.put(end).array();
     }
 
     /** Reads a call after its tag. It compiles nothing. */
@@ -107,6 +115,6 @@ final class ScriptCall extends LuaCall {
         String name = new String(take(in, Script.NAME_LENGTH), StandardCharsets.US_ASCII);
         byte[] text = take(in, in.getInt());
         Script script = (flags & WITH_TEXT) == 0 ? null : new Script(Script.nameOf(text), text);
-        return new ScriptCall(scripts, name, script, Arguments.decode(in), flags, timeLimitMillis);
+        return new ScriptCall(scripts, name, script, Arguments.decode(in), flags, timeLimitMillis, Origin.decode(in));
     }
 }

@@ -157,14 +157,16 @@ final class ScriptRun {
     /**
      * Carries out a command.
      *
+     * @param dropsReply whether the script ignores the reply. {@code PUBLISH} then asks no other node for its count
      * @throws CommandException if it is refused
      */
-    LuaReply call(byte[][] all) {
+    LuaReply call(byte[][] all, boolean dropsReply) {
         meter.spend(COMMAND_STEPS);
         limits.checkTime();
         LuaReply reply = new LuaReply(meter, version3);
         try (ScriptView own = new ScriptView(view, limits)) {
-            Call call = new Call(new Arguments(all), database, own, scripts.node());
+            Call call =
+                    new Call(new Arguments(all), database, own, scripts.node(), dropsReply ? null : limits.origin());
             RedisCommand command = RedisCommands.find(all[0]);
             if (command == null) {
                 callWithoutKeys(call, reply);

@@ -99,6 +99,7 @@ public final class Scripts implements EncodedOperation.Decoder {
         this.cache = new ScriptCache(Math.min(CACHE_BYTES, limits.heapBytes / 16));
         this.memory = new ScriptMemory(limits.heapBytes / 16);
         this.share = new ThreadShare(Math.max(1, limits.readThreads / 2));
+        node.setShare(share);
         setTimeLimitMillis(0);
     }
 
@@ -192,14 +193,15 @@ public final class Scripts implements EncodedOperation.Decoder {
             throw new CommandException("ERR Can not execute a script with write flag using *_ro command.");
         }
         int flags = (version3 ? LuaCall.VERSION_3 : 0) | (readOnly || script.noWrites() ? LuaCall.READ_ONLY : 0);
-        return Plan.encoded(new ScriptCall(this, script.name(), script, arguments.from(2), flags, timeLimitMillis));
+        return Plan.encoded(
+                new ScriptCall(this, script.name(), script, arguments.from(2), flags, timeLimitMillis, null));
     }
 
     /** Plans the rest of {@code SCRIPT LOAD}, after {@link #load}. */
     public Plan planLoad(Script script) {
         int flags = LuaCall.LOAD_ONLY | LuaCall.READ_ONLY;
         return script.chunk() == null
-                ? Plan.encoded(new ScriptCall(this, script.name(), script, NO_KEYS, flags, timeLimitMillis))
+                ? Plan.encoded(new ScriptCall(this, script.name(), script, NO_KEYS, flags, timeLimitMillis, null))
                 : Plan.reply(out -> out.bulk(script.name()));
     }
 

@@ -9,9 +9,14 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.users.User;
 import dev.varve.redis.Arguments;
+import dev.varve.redis.Audience;
+import dev.varve.redis.Origin;
+import dev.varve.redis.Publication;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommands;
@@ -34,6 +39,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -202,6 +208,41 @@ class ScriptsTest {
         } finally {
             tickNanos = 0;
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            redis.call('publish', 'c', 1) return 0                                             | :0 | 0
+            return redis.call('publish', 'c', 1)                                               | :7 | 1
+            local n = redis.pcall('spublish', 'c', 1) return n                                 | :7 | 1
+            local t = {} table.insert(t, redis.call('publish', 'c', 1)) return t[1]            | :7 | 1
+            local function f() type(1) end f() return select(2, pcall(redis.call, 'publish', 'c', 1)) | :7 | 1
+            """)
+    void onlyAScriptThatReadsTheCountOfPublishAsksTheClientsNode(String script, String reply, int questions) {
+        AtomicLong asked = new AtomicLong();
+        Scripts node = node();
+        node.node().setAudience(new Audience() {
+            @Override
+            public long receivers(Publication publication, IntConsumer spend) {
+                return 2;
+            }
+
+            @Override
+            public String originName() {
+                return "follower";
+            }
+
+            @Override
+            public long receiversAt(Origin origin, Publication publication, KeyView view) {
+                asked.incrementAndGet();
+                return origin.node().equals("follower") ? 5 : 0;
+            }
+        });
+        Origin.Source source = Objects.requireNonNull(Origin.Source.of(node.node(), User.administrator("ann")));
+        EncodedOperation sent = ((Origin.Publisher) call(node, script, "0")).from(source);
+
+        assertThat(submit(node.decode(sent.encode())).join()).isEqualTo(reply);
+        assertThat(Long.signum(asked.get())).isEqualTo(questions);
     }
 
     @TestFactory

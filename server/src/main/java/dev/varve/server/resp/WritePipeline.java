@@ -7,6 +7,7 @@ import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.protocol.Problem;
+import dev.varve.redis.Origin;
 import dev.varve.redis.Plan;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.Task;
@@ -183,10 +184,15 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         Set<String> carried = new HashSet<>();
         boolean returnsValues = false;
         boolean isMarked = false;
+        Origin.Source origins = Origin.Source.of(
+                connection.server().scripts().node(), commands.getFirst().caller.user());
         for (int i = 0; i < commands.size(); i++) {
             PipedCommand command = commands.get(i);
             for (int j = 0; j < command.submitted.operations().size(); j++) {
                 Operation operation = command.submitted.operations().get(j);
+                if (origins != null && operation instanceof Origin.Publisher publisher) {
+                    operation = publisher.from(origins);
+                }
                 returnsValues |= operation.returnsValue();
                 // One call says for all that they are a pipeline. Each script must know it.
                 if (operation instanceof EncodedOperation encoded && !(isMarked && encoded instanceof RedisCall)) {

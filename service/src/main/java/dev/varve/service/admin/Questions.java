@@ -48,7 +48,9 @@ public final class Questions {
         JOURNAL(19),
 
         /** The sizes of the prefixes that have a quota, and the last reads of their keys. */
-        QUOTAS(20);
+        QUOTAS(20),
+        /** The subscribers that receive a message. */
+        RECEIVERS(21);
 
         private final int number;
 
@@ -124,15 +126,29 @@ public final class Questions {
 
     /** Asks the other nodes, and waits up to a second. Also names those that gave no answer. */
     public CompletionStage<Answers> askEach(Topic topic, byte[] question) {
-        byte[] body = new byte[1 + question.length];
-        body[0] = (byte) topic.number;
-        System.arraycopy(question, 0, body, 1, question.length);
+        byte[] body = body(topic, question);
         ShardHost host = served.shards();
         CompletableFuture<Map<String, byte[]>> replies = host == null
                 ? CompletableFuture.completedFuture(Map.of())
                 : host.peers()
                         .start(TENANT, () -> ask(host.peers(), host.members().reachable(), body));
         return replies.exceptionally(_ -> Map.of()).thenApply(each -> sort(each, served.view()));
+    }
+
+    /** Asks one other node of a cluster. The answer is empty if it gives none in time. */
+    public CompletableFuture<byte[]> askOne(String node, Topic topic, byte[] question, Tenant tenant, long millis) {
+        Peers peers = Objects.requireNonNull(served.shards()).peers();
+        byte[] body = body(topic, question);
+        return peers.tasks()
+                .start(tenant, () -> peers.call(node, ShardHost.NODE, CALL, body, peers.in(millis)))
+                .exceptionally(_ -> NO_ANSWER);
+    }
+
+    private static byte[] body(Topic topic, byte[] question) {
+        byte[] body = new byte[1 + question.length];
+        body[0] = (byte) topic.number;
+        System.arraycopy(question, 0, body, 1, question.length);
+        return body;
     }
 
     /** A silent node is missing. */
