@@ -23,6 +23,7 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.QuotaAdmin;
+import dev.varve.service.admin.ScriptExchange;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
 import dev.varve.service.feeds.ShardLogs;
@@ -165,6 +166,9 @@ final class ClientPorts {
         scripts.node().setCursors(new NodeCursors(served));
         scripts.functions().setLibraries(admin.libraries()::known);
         ScriptKill.answer(admin.questions(), scripts);
+        ScriptExchange exchange =
+                ScriptExchange.of(scripts.shared(), served, admin.questions(), environment.allocator());
+        loops.repeat(exchange::catchUp, ScriptExchange.LOOK_MILLIS);
         Findings findings =
                 new Findings(served, admin, backups, insight.checks(), insight::failures, options, environment);
         loops.repeat(() -> findings.sample(() -> Totals.of(loops.metrics(), syncs)), Findings.SAMPLE_MILLIS);
@@ -181,6 +185,7 @@ final class ClientPorts {
                 watches,
                 waits,
                 admin,
+                exchange,
                 new UserAdmin(served, audit, environment.random()),
                 backups,
                 journal,

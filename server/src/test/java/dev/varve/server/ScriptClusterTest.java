@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,11 +30,12 @@ class ScriptClusterTest {
     private Path directory;
 
     @Test
-    void aScriptThatAFollowerKnowsRunsUnderEveryLeader() throws Exception {
+    void belowLevel10AScriptThatAFollowerKnowsRunsUnderEveryLeader() throws Exception {
         ClusterSettings.Address free = new ClusterSettings.Address("127.0.0.1", 0);
         RespOptions patient = new RespOptions(null, "varve", 16, Duration.ofMinutes(1), 4 << 20);
-        try (HttpCluster cluster =
-                new HttpCluster(directory, options -> options.resp(free).respOptions(patient))) {
+        StoreOptions held = StoreOptions.defaults().withMaxLevel(ClusterLevel.BASE);
+        try (HttpCluster cluster = new HttpCluster(
+                directory, options -> options.resp(free).respOptions(patient).store(held))) {
             cluster.startAll();
             String leader = cluster.leader("a");
             List<String> followers = new ArrayList<>(HttpCluster.NODES);

@@ -100,8 +100,9 @@ public final class ChannelRights {
     }
 
     /**
-     * Returns the {@linkplain ScopedChannel scope} of a message that a user {@linkplain #may may} publish. If only rights
-     * in databases allow it, that is the selected database; or all of them, if the selected one is not among them.
+     * Returns the {@linkplain ScopedChannel scope} of a message that a user {@linkplain #may may} publish. If only
+     * rights in databases allow it, that is the selected database; or all of them, if the selected one is not among
+     * them.
      */
     public static int scope(User user, byte[] channel, int selected) {
         if (startsWith(channel, NOTIFIED) || user.may(Right.Kind.WRITE, channel)) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 public final class Script {
 
     /** The length of a SHA-1 in hexadecimal digits. */
-    static final int NAME_LENGTH = 40;
+    public static final int NAME_LENGTH = 40;
 
     /** A script with its name and its entry in the cache, without its text and code. */
     private static final int BYTES = 512;
@@ -38,6 +38,7 @@ public final class Script {
     private volatile @Nullable Chunk chunk;
     private volatile long codeBytes;
     private volatile boolean loaded;
+    private volatile boolean valid;
 
     /** @throws CommandException if the first line has wrong flags */
     Script(String name, byte[] text) {
@@ -70,6 +71,15 @@ public final class Script {
 
     public void markLoaded() {
         loaded = true;
+    }
+
+    /** Returns whether other nodes may copy the script: it is loaded, and some node has compiled it. */
+    public boolean isShared() {
+        return loaded && valid;
+    }
+
+    void markValid() {
+        valid = true;
     }
 
     /** Returns the SHA-1 of a text. */
@@ -145,7 +155,12 @@ public final class Script {
     }
 
     long sizeBytes() {
-        return BYTES + text.length + codeBytes;
+        return sizeBytes(text.length) + codeBytes;
+    }
+
+    /** Returns the size of a script that is not compiled. */
+    static long sizeBytes(int textBytes) {
+        return (long) BYTES + textBytes;
     }
 
     /**
@@ -174,6 +189,7 @@ public final class Script {
         }
         codeBytes = bytes;
         chunk = code;
+        markValid();
         return code;
     }
 }

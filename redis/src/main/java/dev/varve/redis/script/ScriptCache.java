@@ -94,6 +94,28 @@ final class ScriptCache {
         return entry == null ? null : entry.script;
     }
 
+    synchronized List<String> names() {
+        return List.copyOf(entries.keySet());
+    }
+
+    synchronized boolean hasRoomFor(long scriptBytes) {
+        return usedBytes + scriptBytes + CLAIM_BYTES <= capacityBytes;
+    }
+
+    /** Describes a script for other nodes, or returns null if they may not copy it. This does not count as a use. */
+    synchronized SharedScripts.@Nullable Offer offer(String name) {
+        Entry entry = entries.get(name);
+        if (entry == null || !entry.script.isShared()) {
+            return null;
+        }
+        String loader = entry.claims.stream()
+                .filter(claim -> claim.kind.equals(loaded))
+                .map(claim -> claim.tenant.user())
+                .findFirst()
+                .orElse(null);
+        return new SharedScripts.Offer(name, entry.script.text().length, loader);
+    }
+
     /** Returns a script that a tenant calls, or null. */
     synchronized @Nullable Script use(String name, Tenant tenant) {
         Entry entry = entries.get(name);
@@ -160,7 +182,7 @@ final class ScriptCache {
     }
 
     synchronized void clear() {
-        List.copyOf(entries.keySet()).forEach(this::remove);
+        names().forEach(this::remove);
     }
 
     @SuppressWarnings("ReferenceEquality") // There are two kinds.

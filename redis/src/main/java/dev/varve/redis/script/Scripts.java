@@ -75,6 +75,7 @@ public final class Scripts implements EncodedOperation.Decoder {
     private final LongSupplier cpuClock;
     private final Consumer<String> log;
     private final ScriptCache cache;
+    private final SharedScripts shared;
     private final ScriptMemory memory;
     private final ThreadShare share;
     private final Functions functions = new Functions(this);
@@ -97,6 +98,7 @@ public final class Scripts implements EncodedOperation.Decoder {
         this.cpuClock = cpuClock;
         this.log = log;
         this.cache = new ScriptCache(Math.min(CACHE_BYTES, limits.heapBytes / 16));
+        this.shared = new SharedScripts(cache);
         this.memory = new ScriptMemory(limits.heapBytes / 16);
         this.share = new ThreadShare(Math.max(1, limits.readThreads / 2));
         node.setShare(share);
@@ -128,6 +130,10 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     public Functions functions() {
         return functions;
+    }
+
+    public SharedScripts shared() {
+        return shared;
     }
 
     /** Returns the script with a SHA-1, in capitals or not; or null. */

@@ -39,6 +39,12 @@ public final class RootMembers {
                         .toList();
     }
 
+    /** Returns all other nodes, also those whose status has not arrived yet. Never blocks. */
+    public List<String> others() {
+        RootReplica replica = root.get();
+        return replica == null ? List.of() : List.copyOf(replica.peers().others());
+    }
+
     /** Returns whether only an operator may promote a learner. May wait for the disk. */
     public boolean staysLearner(String name) {
         RootReplica replica = root.get();

@@ -5,6 +5,7 @@ import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.service.AuditLog;
 import dev.varve.service.admin.ClusterAdmin;
+import dev.varve.service.admin.ScriptExchange;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
 import dev.varve.service.journal.Journal;
@@ -18,6 +19,7 @@ public record Services(
         Watches watches,
         Waits waits,
         ClusterAdmin admin,
+        ScriptExchange scripts,
         UserAdmin users,
         BackupService backups,
         Journal journal,

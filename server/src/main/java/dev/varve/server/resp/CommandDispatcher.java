@@ -5,10 +5,16 @@ import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.net.Refusals;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +31,16 @@ final class CommandDispatcher {
             @Nullable Problem problem,
             String error) {}
 
+    /** Work on other nodes, and the step of the current command that follows it. */
+    private record Pause(Supplier<CompletionStage<?>> work, Runnable next) {}
+
     private final RespConnection connection;
+
+    /** Set by the current command while it is being handled. */
+    private @Nullable Pause pause;
+
+    /** The last command, if it has paused. Its reply can start the next command, so only that ends its dispatch. */
+    private @Nullable RespCommand paused;
 
     /** The previous command and its name, which the decoder repeats if the client does. */
     private byte @Nullable [] lastName;
@@ -47,6 +62,10 @@ final class CommandDispatcher {
      * @param upload its value, if the decoder has only a placeholder; or null
      */
     void dispatch(CommandDecoder decoder, @Nullable SetUpload upload) {
+        if (paused != null) {
+            dispatched(paused);
+            paused = null;
+        }
         Session session = connection.session();
         byte[][] all = decoder.take();
         Arguments arguments = new Arguments(all, session.database());
@@ -85,7 +104,6 @@ final class CommandDispatcher {
     }
 
     private void run(Request request, RespCommand command, Arguments arguments, @Nullable SetUpload upload) {
-        CommandQueue queue = connection.queue();
         boolean accepted = false;
         try {
             if (!command.isOpen()) {
@@ -93,24 +111,84 @@ final class CommandDispatcher {
             }
             accepted = true;
             connection.server().monitors().show(connection, arguments);
+            List<String> scripts = ScriptSharing.missing(connection, command, arguments);
             if (upload != null) {
                 upload.run(request, command, arguments);
-            } else if (queue.isOpen() && !command.endsQueue()) {
-                if (!ServerInfo.countsAndQueues(connection, request, command, arguments)) {
-                    queue.add(command, arguments);
-                    connection.answer(request, out -> out.simple("QUEUED"));
-                }
-            } else if (!ChannelCommands.answersSubscriber(connection, request, command, arguments)) {
-                command.handler().handle(connection, request, arguments);
+            } else if (scripts.isEmpty()) {
+                handle(request, command, arguments);
+            } else {
+                ScriptSharing.fetch(connection, scripts, () -> handle(request, command, arguments));
             }
-        } catch (CommandException e) {
+        } catch (CommandException | ServiceException e) {
+            fail(request, command, arguments, e, accepted);
+        }
+        if (pause != null) {
+            paused = command;
+            beginPause(request, command, arguments);
+        } else if (waiting == null) {
+            dispatched(command);
+        }
+    }
+
+    private void handle(Request request, RespCommand command, Arguments arguments) {
+        CommandQueue queue = connection.queue();
+        if (queue.isOpen() && !command.endsQueue()) {
+            if (!ServerInfo.countsAndQueues(connection, request, command, arguments)) {
+                queue.add(command, arguments);
+                connection.answer(request, out -> out.simple("QUEUED"));
+            }
+        } else if (!ChannelCommands.answersSubscriber(connection, request, command, arguments)) {
+            command.handler().handle(connection, request, arguments);
+        }
+    }
+
+    /**
+     * Lets the current command go on after some work, which starts when all earlier commands are answered. No later
+     * command begins meanwhile.
+     */
+    void pause(Supplier<CompletionStage<?>> work, Runnable next) {
+        pause = new Pause(work, next);
+    }
+
+    private void beginPause(Request request, RespCommand command, Arguments arguments) {
+        Pause asked = pause;
+        pause = null;
+        if (asked != null) {
+            connection.reader().whenFirst(() -> {
+                Executor suspended = connection.suspend(Refusals.deadlineExceeded());
+                var _ = asked.work
+                        .get()
+                        .whenComplete((_, failure) ->
+                                suspended.execute(() -> resume(request, command, arguments, asked.next, failure)));
+            });
+        }
+    }
+
+    private void resume(
+            Request request, RespCommand command, Arguments arguments, Runnable next, @Nullable Throwable failure) {
+        try {
+            if (failure != null) {
+                connection.queue().broken();
+                throw ServiceException.ofRead(
+                        failure instanceof CompletionException && failure.getCause() != null
+                                ? failure.getCause()
+                                : failure);
+            }
+            next.run();
+        } catch (CommandException | ServiceException e) {
+            fail(request, command, arguments, e, true);
+        }
+        beginPause(request, command, arguments);
+        connection.reader().advance();
+    }
+
+    private void fail(
+            Request request, RespCommand command, Arguments arguments, RuntimeException failure, boolean accepted) {
+        if (failure instanceof CommandException e) {
             Problem problem = e.needsLogin() ? new Problem(ErrorCode.UNAUTHENTICATED, e.reply(), "") : null;
             fail(new Failed(request, command, arguments, problem, e.reply()), accepted);
-        } catch (ServiceException e) {
+        } else if (failure instanceof ServiceException e) {
             fail(new Failed(request, command, arguments, Errors.problem(e), Errors.text(e)), accepted);
-        }
-        if (waiting == null) {
-            dispatched(command);
         }
     }
 

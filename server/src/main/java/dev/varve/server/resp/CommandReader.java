@@ -307,6 +307,10 @@ final class CommandReader extends Intake {
         return found != CommandDecoder.State.INPUT;
     }
 
+    CommandDispatcher dispatcher() {
+        return dispatcher;
+    }
+
     private void dispatch() {
         work();
         SetUpload value = upload;
@@ -421,6 +425,7 @@ final class CommandReader extends Intake {
                 readingEnded(refused.startNanos());
             }
         }
+        connection.queue().broken();
         connection.answerProblem(refused, problem);
     }
 

@@ -11,19 +11,19 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The commands for scripts. The client's node answers all of them but the calls and {@link ScriptKill}. */
+/** The commands for scripts. In a cluster, {@link ScriptSharing} lets them act on the caches of all nodes. */
 final class ScriptCommands {
 
     private static final List<String> HELP = List.of(
             "SCRIPT <subcommand> [<arg> ...]. Subcommands are:",
             "EXISTS <sha1> [<sha1> ...]",
-            "    Tell for each SHA-1 whether this node has the script.",
+            "    Tell for each SHA-1 whether the script is cached.",
             "FLUSH [ASYNC|SYNC]",
-            "    Remove all scripts from the cache of this node.",
+            "    Remove all scripts from the cache.",
             "KILL",
             "    End your running scripts on all nodes; with the right admin, those of all users.",
             "LOAD <script>",
-            "    Compile a script, cache it on this node, and return its SHA-1.",
+            "    Compile a script, cache it, and return its SHA-1.",
             "HELP",
             "    Print this help.");
 
@@ -77,7 +77,8 @@ final class ScriptCommands {
         if (arguments.is(1, "KILL")) {
             new ScriptKill(connection, request).start();
         } else {
-            connection.plans().run(request, script(connection, arguments, true));
+            Plan plan = script(connection, arguments, true);
+            ScriptSharing.runAfterSpreading(connection, request, plan);
         }
     }
 
@@ -90,6 +91,7 @@ final class ScriptCommands {
         if (arguments.is(1, "LOAD")) {
             Script script = scripts.load(connection.tenant(), arguments.bytes(2), mayCompile);
             connection.session().scripts().add(script);
+            connection.session().scripts().noteLoad(script);
             return scripts.planLoad(script);
         } else if (arguments.is(1, "EXISTS")) {
             return exists(scripts, connection.session().scripts(), arguments);
@@ -105,7 +107,12 @@ final class ScriptCommands {
             throw new CommandException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         }
         connection.login().caller().require(Permission.ADMIN);
-        scripts.flush();
+        if (ScriptSharing.isActive(connection)) {
+            scripts.shared().flush();
+        } else {
+            scripts.flush();
+        }
+        connection.session().scripts().noteFlush();
         return Plan.reply(ReplyWriter::ok);
     }
 

@@ -111,7 +111,8 @@ final class TransactionCommands {
         for (int i = 0; i < contents.commands().size(); i++) {
             bytes += contents.commands().get(i).arguments().sizeBytes();
         }
-        connection.plans().run(request.ofSize(bytes), checked, watched);
+        Request sized = request.ofSize(bytes);
+        ScriptSharing.afterSpreading(connection, () -> connection.plans().run(sized, checked, watched));
     }
 
     private static List<Task> plans(RespConnection connection, CommandQueue.Contents contents) {

@@ -50,7 +50,9 @@ public final class Questions {
         /** The sizes of the prefixes that have a quota, and the last reads of their keys. */
         QUOTAS(20),
         /** The subscribers that receive a message. */
-        RECEIVERS(21);
+        RECEIVERS(21),
+        /** The scripts that a node has cached. */
+        SCRIPT_CACHE(22);
 
         private final int number;
 
@@ -142,6 +144,16 @@ public final class Questions {
         return peers.tasks()
                 .start(tenant, () -> peers.call(node, ShardHost.NODE, CALL, body, peers.in(millis)))
                 .exceptionally(_ -> NO_ANSWER);
+    }
+
+    /** Asks some other nodes, and returns the answers that are not empty. It waits, so a task calls it. */
+    Map<String, byte[]> ask(List<String> nodes, Topic topic, byte[] question, long millis) {
+        Peers peers = Objects.requireNonNull(served.shards()).peers();
+        Map<String, byte[]> answers =
+                new TreeMap<>(peers.all(nodes, ShardHost.NODE, CALL, body(topic, question), peers.in(millis))
+                        .values());
+        answers.values().removeIf(answer -> answer.length == 0);
+        return answers;
     }
 
     private static byte[] body(Topic topic, byte[] question) {
