@@ -104,7 +104,7 @@ final class RangeCommand implements Callable<Integer> {
         query = keysOnly ? query.withKeysOnly() : query;
         try (VarveClient client = connection.connect()) {
             if (countOnly) {
-                printCount(client.countWithTypes(query));
+                printCount(client.count(query));
             } else {
                 print(client, query);
             }

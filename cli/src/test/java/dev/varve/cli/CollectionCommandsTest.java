@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import dev.varve.client.Change;
+import dev.varve.client.Changes;
 import dev.varve.client.CollectionInfo;
+import dev.varve.client.Entry;
 import dev.varve.client.RangeQuery;
+import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
@@ -27,7 +29,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
@@ -298,21 +302,34 @@ class CollectionCommandsTest {
     }
 
     @Test
-    void theReleasedCallsOfTheClientSeeOnlyStrings() throws IOException {
+    void theClientShowsCollectionsWithTheirTypes() throws IOException {
         byte[] jobs = "jobs".getBytes(UTF_8);
-        try (Watch plain = client.watch(jobs, null);
-                Watch typed = client.watchWithTypes(jobs, null)) {
+        try (Watch watch = client.watch(jobs, null)) {
             load(ALL_TYPES);
-            assertThat(Objects.requireNonNull(plain.next()).changes())
-                    .singleElement()
-                    .isInstanceOf(Change.Delete.class);
-            assertThat(Objects.requireNonNull(typed.next()).changes()).isEmpty();
-            assertThat(typed.collections()).extracting(CollectionInfo::size).containsExactly(3L);
+            Changes write = Objects.requireNonNull(watch.next());
+            assertThat(write.changes()).isEmpty();
+            assertThat(write.collections()).extracting(CollectionInfo::size).containsExactly(3L);
+            NavigableMap<byte[], byte[]> strings = new TreeMap<>(Arrays::compareUnsigned);
+            strings.put(jobs, jobs);
+            write.applyTo(strings);
+            assertThat(strings).isEmpty();
         }
         assertThatThrownBy(() -> client.get(jobs))
                 .isInstanceOfSatisfying(
                         RefusedException.class, e -> assertThat(e.code()).isEqualTo("wrong-type"));
-        assertThat(client.list(RangeQuery.prefix(new byte[0])).entries()).hasSize(1);
+        RangeQuery all = RangeQuery.prefix(new byte[0]);
+        List<Entry> entries = client.list(all).entries();
+        assertThat(entries).extracting(Entry::type).containsExactly("zset", "string", "stream", "list", "hash", "set");
+        assertThatThrownBy(entries.getFirst()::value)
+                .isInstanceOfSatisfying(
+                        RefusedException.class, e -> assertThat(e.code()).isEqualTo("wrong-type"));
+        assertThat(client.count(all)).isEqualTo(6);
+        try (RangeReader pairs = client.entries(all)) {
+            assertThat(Objects.requireNonNull(pairs.next()).value())
+                    .asString(UTF_8)
+                    .isEqualTo("Turku");
+            assertThat(pairs.next()).isNull();
+        }
         assertThat(Objects.requireNonNull(client.collection(jobs)).type()).isEqualTo("list");
         assertThat(client.collection("city".getBytes(UTF_8))).isNull();
     }

@@ -25,7 +25,10 @@ public sealed interface Change {
      */
     record DeleteRange(byte[] start, byte @Nullable [] end) implements Change {}
 
-    /** Makes the same change in a copy. Its keys must be ordered by {@link Arrays#compareUnsigned(byte[], byte[])}. */
+    /**
+     * Makes the same change in a copy. Its keys must be ordered by {@link Arrays#compareUnsigned(byte[], byte[])}.
+     * {@link Changes#applyTo} also removes a string that a collection has replaced.
+     */
     default void applyTo(NavigableMap<byte[], byte[]> copy) {
         switch (this) {
             case Put put -> copy.put(put.key(), put.value());

@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A copy of all entries with a prefix, in memory. It follows the changes on the servers, usually within milliseconds,
+ * A copy of all strings with a prefix, in memory. It follows the changes on the servers, usually within milliseconds,
  * and catches up by itself after an interruption. Meanwhile it keeps its entries, {@link #isConnected} is false, and a
  * warning is logged if no server answers. Thread-safe. Close it.
  *
@@ -106,7 +106,7 @@ public final class PrefixCopy implements AutoCloseable {
     }
 
     private static boolean isString(CollectionInfo sized) {
-        return sized.type().equals("string");
+        return sized.type().equals(Entry.STRING);
     }
 
     /** Reads a large string. If the key has lost it meanwhile, the watch will report that. */
@@ -170,16 +170,16 @@ public final class PrefixCopy implements AutoCloseable {
         try (Watch started = client.watchWithSizes(prefix, revision)) {
             watch = started;
             for (Changes next = started.next(); next != null; next = started.next()) {
-                apply(next, started.collections());
+                apply(next);
                 revision = next.revision();
             }
         }
     }
 
-    private void apply(Changes write, List<CollectionInfo> sized) {
+    private void apply(Changes write) {
         ahead.values().removeIf(read -> read < number(write.revision()));
         write.changes().forEach(this::apply);
-        for (CollectionInfo each : sized) {
+        for (CollectionInfo each : write.collections()) {
             if (!isString(each)) {
                 apply(new Change.Delete(each.key(), false));
             } else if (!ahead.containsKey(each.key())) {

@@ -65,26 +65,31 @@ public final class RangeReader implements AutoCloseable {
     }
 
     /**
-     * Returns the next entry, or null after the last one.
+     * Returns the next string, or null after the last one. A pair has no type, so this method passes over collections.
      *
      * @throws InterruptedAnswerException if the response ends early or is not a JSON array of entries
      */
     public @Nullable KeyValue next() {
         Entry entry = nextEntry();
+        while (entry != null && !entry.isString()) {
+            entry = nextEntry();
+        }
         return entry == null ? null : new KeyValue(entry.key(), entry.value());
     }
 
-    /** Like {@link #next}, with the time that the key has left. */
+    /** Like {@link #next}, with the time that the key has left. Also returns each collection, with its type. */
     public @Nullable Entry nextEntry() {
         for (Listed listed = nextListed(); listed != null; listed = nextListed()) {
             if (listed instanceof Entry entry) {
                 return entry;
+            } else if (listed instanceof CollectionInfo info && !info.type().equals(Entry.STRING)) {
+                return new Entry(info.key(), new byte[0], info.ttl(), null, info.type());
             }
         }
         return null;
     }
 
-    /** Like {@link #nextEntry}, but also returns the collections or their parts, if the range shows them. */
+    /** Like {@link #nextEntry}, but returns a collection with its size, or in parts if the range has items. */
     public @Nullable Listed nextListed() {
         if (ended) {
             return null;

@@ -295,14 +295,14 @@ public final class VarveClient implements AutoCloseable {
         write(Call.change("DELETE", target.text(), null));
     }
 
-    /** Opens a range. The result is a consistent snapshot and is read as it arrives. Close the reader. */
+    /** Opens the strings of a range. They are a consistent snapshot, and are read as they arrive. Close the reader. */
     public RangeReader range(RangeQuery range) {
         return range(range.target(), false);
     }
 
     /**
-     * Like {@link #range(RangeQuery)}, but the entries also have the time until their keys expire, and the range can
-     * be in descending order or without values.
+     * Like {@link #range(RangeQuery)}, but the range also has collections with their types, and can be in descending
+     * order or without values. The entries have the time until their keys expire.
      */
     public RangeReader entries(RangeQuery range) {
         return entries(range, null);
@@ -316,7 +316,10 @@ public final class VarveClient implements AutoCloseable {
         return entries(range, "stale");
     }
 
-    /** Like {@link #entries}, but {@link RangeReader#nextListed} also returns each collection with its size. */
+    /**
+     * Like {@link #entries}, for {@link RangeReader#nextListed}: a string of more than 64 MiB has its size in place of
+     * its value, like a collection. This range also has the collections of a server of 0.6.0.
+     */
     public RangeReader entriesWithTypes(RangeQuery range) {
         return entriesWith(QueryParameters.TYPES, range, null);
     }
@@ -382,18 +385,17 @@ public final class VarveClient implements AutoCloseable {
         return range(range.keysTarget().with(QueryParameters.CONSISTENCY, consistency), range.keysOnly());
     }
 
-    /** Returns the number of strings in a range. */
-    public long count(RangeQuery range) {
-        return count(range.keysTarget());
+    /** Does the same as {@link #count}. */
+    public long countWithTypes(RangeQuery range) {
+        return count(range);
     }
 
     /** Returns the number of keys in a range, strings and collections. */
-    public long countWithTypes(RangeQuery range) {
-        return count(range.keysTarget().with(QueryParameters.TYPES, "true"));
-    }
-
-    private long count(RequestTarget keys) {
-        String target = keys.with(QueryParameters.COUNT_ONLY, "true").text();
+    public long count(RangeQuery range) {
+        String target = range.keysTarget()
+                .with(QueryParameters.TYPES, "true") // Not the default in 0.6.0.
+                .with(QueryParameters.COUNT_ONLY, "true")
+                .text();
         String answer = transport
                 .send(Call.get(target), BodyHandlers.ofString(StandardCharsets.UTF_8))
                 .body();
@@ -428,21 +430,21 @@ public final class VarveClient implements AutoCloseable {
         return new Watch(transport, prefix, after).start();
     }
 
-    /** Like {@link #watch}, but {@link Watch#collections} tells changed collections from deleted keys. */
+    /** Does the same as {@link #watch}. */
     public Watch watchWithTypes(byte[] prefix, @Nullable String after) {
-        return new Watch(transport, prefix, after).withTypes().start();
+        return watch(prefix, after);
     }
 
     /**
-     * Like {@link #watchWithTypes}, but {@link Watch#collections} also has each changed string that the server stores
+     * Like {@link #watch}, but {@link Changes#collections} also has each changed string that the server stores
      * in chunks, with the type {@code string} and its length. Other watches lose their position if such a string
      * changes again before it is reported, or if it exceeds the server's value limit.
      */
     public Watch watchWithSizes(byte[] prefix, @Nullable String after) {
-        return new Watch(transport, prefix, after).withTypes().withSizes().start();
+        return new Watch(transport, prefix, after).withSizes().start();
     }
 
-    /** Reads all entries with a prefix into memory, and keeps them up to date. Close the copy. */
+    /** Reads all strings with a prefix into memory, and keeps them up to date. Close the copy. */
     public PrefixCopy copy(byte[] prefix) {
         return new PrefixCopy(this, transport, prefix).start();
     }

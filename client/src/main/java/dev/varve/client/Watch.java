@@ -71,12 +71,8 @@ public final class Watch implements AutoCloseable {
         this.patience = heartbeat.multipliedBy(HEARTBEATS_MISSED);
         this.target = new RequestTarget(Routes.WATCH)
                 .with(QueryParameters.PREFIX, prefix.length == 0 ? null : prefix)
-                .with(QueryParameters.HEARTBEAT, heartbeat.toMillis() + "ms");
-    }
-
-    Watch withTypes() {
-        target = target.with(QueryParameters.TYPES, "true");
-        return this;
+                .with(QueryParameters.HEARTBEAT, heartbeat.toMillis() + "ms")
+                .with(QueryParameters.TYPES, "true"); // Not the default in 0.6.0.
     }
 
     Watch withSizes() {
@@ -120,17 +116,13 @@ public final class Watch implements AutoCloseable {
                     && at != null
                     && !(line.changes().isEmpty() && line.collections().isEmpty())) {
                 collections = line.collections();
-                return new Changes(at, line.changes());
+                return new Changes(at, line.changes(), collections);
             }
         }
         return null;
     }
 
-    /**
-     * Returns the collections that the last write from {@link #next} has created or changed. They follow its other
-     * changes. A watch of {@link VarveClient#watchWithSizes} also has its large strings here. A watch of
-     * {@link VarveClient#watch} has none, and reports a changed collection as a deleted key.
-     */
+    /** Returns the {@link Changes#collections} of the last write from {@link #next}. */
     public List<CollectionInfo> collections() {
         return collections;
     }

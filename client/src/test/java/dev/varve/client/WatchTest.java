@@ -57,7 +57,7 @@ class WatchTest {
                 Watch watch = client.watch(PREFIX, "7-1")) {
             assertThat(List.of(revision(watch), revision(watch), revision(watch), revision(watch)))
                     .containsExactly("7-2", "7-7", "7-8", "7-9");
-            String request = "GET /v1/watch?prefix=a%2F&heartbeat=10000ms&after=7-";
+            String request = "GET /v1/watch?prefix=a%2F&heartbeat=10000ms&types=true&after=7-";
             assertThat(first.requests()).containsExactly(request + "1 HTTP/1.1\n", request + "7 HTTP/1.1\n");
             assertThat(second.requests()).containsExactly(request + "5 HTTP/1.1\n");
         }
@@ -114,7 +114,7 @@ class WatchTest {
                     .isEqualTo("7-3");
             waiter.runWhile(() -> well.requests().isEmpty());
             assertThat(revision(watch)).isEqualTo("7-4");
-            assertThat(well.requests()).first().asString().contains("heartbeat=1000ms&after=7-3 ");
+            assertThat(well.requests()).first().asString().contains("heartbeat=1000ms&types=true&after=7-3 ");
         }
     }
 

@@ -10,11 +10,6 @@ import dev.varve.storage.StoredKeys;
 final class ChunkReader implements ChunkedStrings {
 
     @Override
-    public int headBytesMax() {
-        return Head.CHUNKED_BYTES_MAX;
-    }
-
-    @Override
     public int length(byte[] head) {
         Head decoded = Head.decode(head);
         return decoded.isChunked() ? ChunkedString.length(decoded.fields()) : -1;

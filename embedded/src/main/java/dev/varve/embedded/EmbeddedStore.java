@@ -62,8 +62,8 @@ import org.jspecify.annotations.Nullable;
  * other way round.
  *
  * <p>The Redis clients of a server may have stored collections. Reading or incrementing such a key, and a condition on
- * its value, fail with an exception that {@linkplain StoreException#isWrongType says so}. Ranges leave it out.
- * {@link #collections} lists these keys. Puts and deletes replace them like others.
+ * its value, fail with an exception that {@linkplain StoreException#isWrongType says so}. Ranges have its
+ * {@linkplain Cursor#type type}, and {@link #collections} also its size. Puts and deletes replace them like others.
  *
  * <p>A server may also have stored strings above {@link StoreOptions#maxValueBytes}. Reads return them whole;
  * {@link #valueLength} and {@link Cursor#longValueAhead} give their lengths before.

@@ -43,6 +43,7 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -93,7 +94,7 @@ class EmbeddedStoreTest {
     private void storeSets() {
         Write write = new Write();
         for (byte[] key : List.of(KEY, OTHER)) {
-            write.add(new NewSet(key));
+            write.add(new NewCollection(key, KeyType.SET));
         }
         write.add(new Operation.Expire(OTHER, Expiry.in(60_000_000), Operation.Expire.Deadlines.ALWAYS, null));
         storeAsServer(write);
@@ -109,11 +110,39 @@ class EmbeddedStoreTest {
     }
 
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    private record NewSet(byte[] key) implements Operation.OnKey {
+    private record NewCollection(byte[] key, KeyType type) implements Operation.OnKey {
         @Override
         public Result apply(KeyView view) {
-            view.create(key, KeyType.SET).add(bytes("member"), new byte[0]);
+            view.create(key, type).add(bytes("member"), new byte[0]);
             return Result.of(true);
+        }
+    }
+
+    @Test
+    void cursorsAndChangesShowEachCollectionWithItsType() {
+        List<String> types = List.of("hash", "list", "set", "stream", "zset");
+        Write write = new Write();
+        types.forEach(
+                type -> write.add(new NewCollection(bytes(type), KeyType.valueOf(type.toUpperCase(Locale.ROOT)))));
+        storeAsServer(write);
+        try (EmbeddedStore store = open();
+                Changes changes = store.changes(0);
+                Snapshot now = store.snapshot();
+                Cursor entries = store.range(KeyRange.all());
+                Cursor keys = now.keys(KeyRange.all(), Order.ASCENDING)) {
+            for (Cursor cursor : List.of(entries, keys)) {
+                for (String type : types) {
+                    assertThat(cursor.next()).isTrue();
+                    assertThat(cursor.key()).isEqualTo(bytes(type));
+                    assertThat(cursor.type()).isEqualTo(type);
+                    assertThatThrownBy(cursor::value).hasMessageStartingWith("wrong-type: the key holds a " + type);
+                }
+            }
+            assertThat(changes.next()).isTrue();
+            assertThat(changes.changes()).isEmpty();
+            assertThat(changes.collections())
+                    .extracting(Changes.ChangedCollection::type)
+                    .isEqualTo(types);
         }
     }
 
@@ -129,9 +158,6 @@ class EmbeddedStoreTest {
                     () -> store.increment(KEY, 1),
                     () -> store.update(new Update().ifValue(KEY, KEY).delete(KEY)))) {
                 assertThatThrownBy(use::run).hasMessageMatching("wrong-type: .* holds a set, not a string");
-            }
-            try (Cursor all = store.range(KeyRange.all(), Order.ASCENDING)) {
-                assertThat(all.next()).isFalse();
             }
             assertThat(store.collections(KeyRange.all(), 10))
                     .extracting(set -> new String(set.key(), UTF_8) + " " + set.type() + " " + set.size())
@@ -198,6 +224,8 @@ class EmbeddedStoreTest {
         storeAsServer(new Write().add(new Operation.WriteAt(LARGE, 0, value)));
         try (EmbeddedStore store = open();
                 Cursor all = store.range(KeyRange.all())) {
+            assertThat(all.longValueAhead()).as("a set is ahead").isZero();
+            assertThat(all.next()).isTrue();
             assertThat(all.longValueAhead()).isEqualTo(value.length);
             machine.files().faults().failFrom(FaultPlan.kinds(Set.of(CallKind.READ)), 1, FaultPlan::inputOutputError);
             assertThatThrownBy(all::next).isInstanceOf(StoreException.class);
@@ -277,7 +305,7 @@ class EmbeddedStoreTest {
                     all::value, changes::changes, () -> store.get(LARGE), () -> store.valueLength(LARGE))) {
                 assertThatThrownBy(read::run).hasMessageMatching("wrong-type: .* as an EmbeddedStore");
             }
-            assertThat(all.next()).as("collections stay left out").isFalse();
+            assertThat(all.isString()).isTrue();
             store.delete(LARGE);
             assertThat(changes.next()).isTrue();
             assertThat(changes.changes()).singleElement().isInstanceOf(Change.Delete.class);
@@ -592,7 +620,8 @@ class EmbeddedStoreTest {
             assertThat(store.lookup(OTHER).entry()).isNull();
             assertThatThrownBy(() -> store.get(KEY)).hasMessageContaining("collection");
             assertThat(changes.next()).isTrue();
-            assertThat(changes.changes()).hasExactlyElementsOfTypes(Change.Delete.class, Change.Expire.class);
+            assertThat(changes.changes()).hasExactlyElementsOfTypes(Change.Expire.class);
+            assertThat(changes.collections()).hasSize(1);
         }
     }
 

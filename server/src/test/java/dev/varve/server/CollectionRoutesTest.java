@@ -202,16 +202,18 @@ class CollectionRoutesTest extends SharedServer {
     // ---- Lists ----
 
     @Test
-    void aListShowsCollectionsOnlyOnRequest() throws IOException {
+    void aListShowsCollectionsWithTheirTypes() throws IOException {
         String city = "{'key':'city','value':'Turku'}";
         String jobs = "{'key':'jobs','type':'list','size':3}";
-        assertThat(list("")).containsExactly(city, "null");
-        assertThat(list("keys_only=true")).containsExactly("{'key':'city'}", "null");
+        assertThat(list("")).containsExactly(city, jobs, "null");
+        assertThat(list("limit=1")).containsExactly(city, "city");
+        assertThat(list("keys_only=true")).containsExactly("{'key':'city'}", jobs, "null");
+        assertThat(list("types=false")).containsExactly(city, "null");
         assertThat(list("types=true")).containsExactly(city, jobs, "null");
         assertThat(list("types=true&keys_only=true&reverse=true&limit=1")).containsExactly(jobs, "jobs");
         assertThat(list("items=true")).containsExactly(city, JOBS, "null");
-        assertThat(list("count_only=true")).containsExactly("{'count':1}");
-        assertThat(list("count_only=true&types=true")).containsExactly("{'count':2}");
+        assertThat(list("count_only=true")).containsExactly("{'count':2}");
+        assertThat(list("count_only=true&types=false")).containsExactly("{'count':1}");
         assertThat(send("GET /range?start=a&end=z", "").text()).isEqualTo("[" + city.replace('\'', '"') + "]");
         assertThat(send("GET /v1/keys?items=true", "").text().replace('"', '\''))
                 .startsWith("{'entries':[" + city + "," + JOBS + "],'next':null");
@@ -226,11 +228,11 @@ class CollectionRoutesTest extends SharedServer {
                     .mapToObj(i -> "{'key':'s" + i + "','type':'set','items':['a']}")
                     .toArray(String[]::new));
         }
-        assertThat(list("keys_only=true&limit=1")).containsExactly("{'key':'city'}", "null");
+        assertThat(list("types=false&keys_only=true&limit=1")).containsExactly("{'key':'city'}", "null");
         put("{'key':'z','value':'last'}");
-        assertThat(list("keys_only=true&limit=1")).containsExactly("{'key':'city'}", "city");
-        assertThat(list("limit=1&after=city")).containsExactly("{'key':'z','value':'last'}", "null");
-        assertThat(list("count_only=true&limit=5")).containsExactly("{'count':2}");
+        assertThat(list("types=false&keys_only=true&limit=1")).containsExactly("{'key':'city'}", "city");
+        assertThat(list("types=false&limit=1&after=city")).containsExactly("{'key':'z','value':'last'}", "null");
+        assertThat(list("types=false&count_only=true&limit=5")).containsExactly("{'count':2}");
     }
 
     @ParameterizedTest
@@ -386,11 +388,11 @@ class CollectionRoutesTest extends SharedServer {
     // ---- Watches ----
 
     @Test
-    void aWatchReportsACollectionAsDeletedUnlessItAsksForTypes() throws IOException {
+    void aWatchReportsACollectionWithItsTypeUnlessItAsksForStrings() throws IOException {
         String after = put(JOBS);
         put("{'key':'jobs','type':'list','part':1,'items':['d']}");
-        try (WatchClient plain = new WatchClient(server.httpAddress(), "?after=" + after);
-                WatchClient typed = new WatchClient(server.httpAddress(), "?types=true&after=" + after)) {
+        try (WatchClient plain = new WatchClient(server.httpAddress(), "?types=false&after=" + after);
+                WatchClient typed = new WatchClient(server.httpAddress(), "?after=" + after)) {
             for (int size = 4; size < 8; size++) { // At first from the log, and then as the writes are made.
                 assertThat(change(plain)).isEqualTo("{'delete':{'key':'jobs'}}");
                 assertThat(change(typed)).isEqualTo("{'put':{'key':'jobs','type':'list','size':" + size + "}}");

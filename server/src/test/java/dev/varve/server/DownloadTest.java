@@ -1,12 +1,15 @@
 package dev.varve.server;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
+import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.net.SocketException;
+import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -162,5 +165,15 @@ class DownloadTest extends DownloadCases {
         assertThat(get("/v1/keys?sizes=true").text()).contains("{\"key\":\"k\",\"bytes\":" + 100 * MIB + ",");
         assertThat(get("/v1/keys?types=true").text()).contains("\"type\":\"string\",\"size\":" + 100 * MIB + "}");
         assertThat(get("/v1/admin/usage").text()).containsPattern("\"keys\":1,\"bytes\":\\d{1,4},");
+    }
+
+    /** The client of 0.6.0 would pass over an entry with a type. */
+    @Test
+    void aListHasTheValueOfAVeryLongStringByDefault() throws IOException {
+        sparse("k", 65 * MIB);
+        URI keys = URI.create("http://127.0.0.1:" + server.httpAddress().getPort() + "/v1/keys");
+        try (InputStream body = keys.toURL().openStream()) {
+            assertThat(body.readNBytes(30)).asString(UTF_8).isEqualTo("{\"entries\":[{\"key\":\"k\",\"value6");
+        }
     }
 }

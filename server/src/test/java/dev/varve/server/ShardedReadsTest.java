@@ -381,17 +381,18 @@ class ShardedReadsTest {
     void eachNodeReadsRangesInBothDirections() throws IOException {
         String large = "v".repeat(600_000);
         redis("a", "SET", "f/x", large, "EX", "1000");
-        redis("a", "SADD", "h", "left out");
+        redis("a", "SADD", "h", "member");
+        List<String> all = Stream.concat(KEYS.stream(), Stream.of("h")).sorted().toList();
         for (String node : cluster.nodes()) {
             assertThat(get(node, "/v1/keys").text()).contains(large).contains("\"ttl\":\"9");
             for (int limit : new int[] {1, 3, 4}) {
-                assertThat(pages(node, "limit=" + limit)).isEqualTo(KEYS);
-                assertThat(pages(node, "reverse=true&limit=" + limit)).isEqualTo(KEYS.reversed());
+                assertThat(pages(node, "limit=" + limit)).isEqualTo(all);
+                assertThat(pages(node, "types=false&limit=" + limit)).isEqualTo(KEYS);
+                assertThat(pages(node, "reverse=true&limit=" + limit)).isEqualTo(all.reversed());
             }
-            assertThat(pages(node, "delimiter=/&limit=2")).containsExactly("a", "f/", "g", "q/", "z");
+            assertThat(pages(node, "delimiter=/&limit=2")).containsExactly("a", "f/", "g", "h", "q/", "z");
             assertThat(pages(node, "prefix=f/")).containsExactly("f/a", "f/b", "f/x", "f/y");
-            assertThat(get(node, "/v1/keys?count_only=true&types=true&consistency=stale")
-                            .text())
+            assertThat(get(node, "/v1/keys?count_only=true&consistency=stale").text())
                     .contains(":10}");
         }
     }

@@ -10,6 +10,9 @@ public final class RangeQuery {
     /** What a range shows of collections. */
     public enum Shown {
         NOTHING,
+        /** Their types and sizes. */
+        COLLECTIONS,
+        /** Their types and sizes, and those of very long strings in place of the values. */
         TYPES,
         ITEMS
     }
@@ -93,6 +96,11 @@ public final class RangeQuery {
     }
 
     /** The same entries, and the collections with their types and sizes. Otherwise a range leaves them out. */
+    public RangeQuery withCollections() {
+        return with(new Form(form.withValues, Shown.COLLECTIONS, form.folders, form.readableOnly));
+    }
+
+    /** Like {@link #withCollections}, but a very long string also has its size in place of its value. */
     public RangeQuery withTypes() {
         return with(new Form(form.withValues, Shown.TYPES, form.folders, form.readableOnly));
     }

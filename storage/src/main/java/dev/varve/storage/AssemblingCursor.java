@@ -8,8 +8,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cursor over plain and chunked strings. It passes over the heads of collections. In a store that cannot assemble
- * chunks, it shows the key of such a string, and {@link #value} fails.
+ * The cursor of programs. It shows a chunked string like a plain one, and a collection with its type and without a
+ * value. In a store that cannot assemble chunks, {@link #value} also fails for a chunked string.
  */
 final class AssemblingCursor extends StoreCursor {
 
@@ -22,11 +22,7 @@ final class AssemblingCursor extends StoreCursor {
     private byte @Nullable [] assembled;
 
     AssemblingCursor(RangeReader entries, StoreReader store, @Nullable ChunkedStrings strings, boolean withValues) {
-        super(
-                entries.withoutHeadsAbove(strings == null ? Attributes.CHUNKED_BYTES_MAX : strings.headBytesMax()),
-                RangeItem::value,
-                store::requireOpen,
-                store::failure);
+        super(entries, RangeItem::value, store::requireOpen, store::failure);
         this.entries = entries;
         this.store = store;
         this.strings = strings;
@@ -38,40 +34,33 @@ final class AssemblingCursor extends StoreCursor {
     @Nullable
     RangeItem advance() throws IOException {
         RangeItem item = entries.peek();
-        while (item != null && item.entry().attributes() && length(item) < 0) {
-            var _ = entries.next();
-            item = entries.peek();
-        }
-        assembled =
-                withValues && strings != null && item != null && item.entry().attributes()
-                        ? strings.read(store.asOf(entries.revision()), item.key(), head(item))
-                        : null;
+        assembled = withValues && strings != null && item != null && isChunked(item)
+                ? strings.read(store.asOf(entries.revision()), item.key(), head(item))
+                : null;
         return entries.next();
     }
 
     @Override
     int lengthAhead() throws IOException {
-        while (true) {
-            int plain = entries.longValueAhead();
-            RangeItem item = plain > 0 ? null : entries.peek();
-            if (item == null || !item.entry().attributes()) {
-                return plain;
-            }
-            int length = length(item);
-            if (length > RangeReader.CHUNK_BYTES) {
-                assembled = null;
-                return length;
-            } else if (length >= 0) {
-                return 0;
-            }
-            var _ = entries.next();
+        int plain = entries.longValueAhead();
+        RangeItem item = plain > 0 ? null : entries.peek();
+        int length = strings == null || item == null || !isChunked(item) ? 0 : strings.length(head(item));
+        if (length > RangeReader.CHUNK_BYTES) {
+            assembled = null;
+            return length;
         }
+        return plain;
     }
 
-    /** Returns the bytes that the value of a head takes here, or -1 for a collection. */
-    private int length(RangeItem item) {
-        byte[] head = head(item);
-        return strings != null ? strings.length(head) : Attributes.isChunked(head) ? 0 : -1;
+    private boolean isChunked(RangeItem item) {
+        return item.entry().attributes()
+                && item.entry().valueLength() <= Attributes.CHUNKED_BYTES_MAX
+                && Attributes.isChunked(head(item));
+    }
+
+    @Override
+    public String type() {
+        return isHead() ? Attributes.typeName(head(current())) : Attributes.STRING;
     }
 
     private byte[] head(RangeItem item) {
@@ -82,6 +71,8 @@ final class AssemblingCursor extends StoreCursor {
     public byte[] value() {
         if (!isHead()) {
             return super.value();
+        } else if (!isChunked(current())) {
+            throw StoreException.wrongType("the key holds a " + type() + ", which has no value; ask isString() first");
         } else if (strings == null) {
             throw StoreReader.unreadableString();
         } else if (assembled == null) {

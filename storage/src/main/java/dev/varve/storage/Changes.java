@@ -337,8 +337,8 @@ public final class Changes implements AutoCloseable {
     }
 
     /**
-     * The changes of the current write, in their order. A key that holds a collection afterwards is reported as
-     * deleted, since it has no value.
+     * The puts of strings and the deletes of the current write, in their order. {@link #collections} has its other
+     * changes.
      *
      * @throws StoreException of the {@linkplain StoreException#isWrongType wrong type} if the write has changed a
      *     chunked string, and the store is no {@code EmbeddedStore}. The reader can go on with the next write
@@ -349,11 +349,28 @@ public final class Changes implements AutoCloseable {
             switch (event) {
                 case Event.Plain plain -> changes.add(plain.change());
                 case Event.Head head when Attributes.isChunked(head.value()) -> throw StoreReader.unreadableString();
-                case Event.Head head -> changes.add(new Change.Delete(head.key()));
-                case Event.Message _ -> {}
+                case Event.Head _, Event.Message _ -> {}
             }
         }
         return changes;
+    }
+
+    /**
+     * A collection of a server's Redis clients that a write has created or changed. It may have replaced a string.
+     *
+     * @param type {@code hash}, {@code set}, {@code list}, {@code zset} or {@code stream}
+     */
+    public record ChangedCollection(byte[] key, String type) {}
+
+    /** The collections that the current write has created or changed, after its other {@link #changes}. */
+    public List<ChangedCollection> collections() {
+        List<ChangedCollection> collections = new ArrayList<>(0);
+        for (Event event : events) {
+            if (event instanceof Event.Head(byte[] key, byte[] head) && !Attributes.isChunked(head)) {
+                collections.add(new ChangedCollection(key, Attributes.typeName(head)));
+            }
+        }
+        return collections;
     }
 
     /**

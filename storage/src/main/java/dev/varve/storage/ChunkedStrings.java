@@ -9,9 +9,6 @@ package dev.varve.storage;
 @SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
 public interface ChunkedStrings {
 
-    /** Returns the length of the longest head that may belong to a string. */
-    int headBytesMax();
-
     /** Returns the length of the string, or -1 if the head belongs to a collection. */
     int length(byte[] head);
 

@@ -1,5 +1,7 @@
 package dev.varve.storage;
 
+import dev.varve.storage.format.Attributes;
+
 /**
  * Walks the entries of a range in key order (or against it) as of one revision, while writes go on. Starts before the
  * first entry.
@@ -30,7 +32,24 @@ public interface Cursor extends AutoCloseable {
     /** The key of the current entry; the caller may keep the array. */
     byte[] key();
 
-    /** The value of the current entry; the caller may keep the array. */
+    /**
+     * The type of the current key: {@code string}, or for a collection of a server's Redis clients {@code hash},
+     * {@code set}, {@code list}, {@code zset} or {@code stream}.
+     */
+    default String type() {
+        return Attributes.STRING;
+    }
+
+    /** True if the current key holds a string, and so has a value. */
+    default boolean isString() {
+        return type().equals(Attributes.STRING);
+    }
+
+    /**
+     * The value of the current entry; the caller may keep the array.
+     *
+     * @throws StoreException of the {@linkplain StoreException#isWrongType wrong type} if the key holds a collection
+     */
     byte[] value();
 
     /** The revision of the write that set the current value. */

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A store that a server has written may have keys that hold collections of Redis clients. Such a key has a revision
  * and can be replaced or deleted, but has no value. Reading its value throws an exception that
- * {@linkplain StoreException#isWrongType says so}. Cursors leave it out, and {@link Changes} reports it as deleted.
+ * {@linkplain StoreException#isWrongType says so}. {@link Cursor#type} and {@link Changes#collections} show its type.
  *
  * <p>Only an {@code EmbeddedStore} reads a string that a server has stored in chunks. Here a cursor shows its key.
  * Reading its value throws that exception, and so does {@link Changes#changes} for a write that has changed it.

@@ -79,7 +79,7 @@ sealed class StoreCursor implements StoredCursor permits AssemblingCursor {
         return reader.longValueAhead();
     }
 
-    private RangeItem current() {
+    final RangeItem current() {
         if (current == null) {
             throw new IllegalStateException("the cursor has no entry: next() has not returned true");
         }

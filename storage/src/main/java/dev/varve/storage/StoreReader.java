@@ -343,7 +343,7 @@ public final class StoreReader {
     }
 
     /**
-     * Walks the strings of a range as of a registered revision.
+     * Walks the keys of a range as of a registered revision.
      *
      * @param withValues false to read no values
      */

@@ -1,5 +1,6 @@
 package dev.varve.storage;
 
+import dev.varve.storage.format.Attributes;
 import dev.varve.storage.versions.RangeReader;
 
 /**
@@ -30,6 +31,11 @@ public interface StoredCursor extends Cursor {
 
     /** True if the current key holds a collection. Its value is then the attributes and the head. */
     boolean isHead();
+
+    @Override
+    default String type() {
+        return isHead() ? Attributes.typeName(value()) : Attributes.STRING;
+    }
 
     /** The length of the current value in bytes. Does not read the value. */
     int valueLength();

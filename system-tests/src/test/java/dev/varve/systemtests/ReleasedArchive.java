@@ -180,7 +180,7 @@ record ReleasedArchive(Path directory) {
                 String key = HexFormat.of().formatHex(cursor.key());
                 if (hidden.contains(key)) {
                     assertThatThrownBy(cursor::value).hasMessageContaining("open the store as an EmbeddedStore");
-                } else {
+                } else if (cursor.isString()) {
                     entries.put(key, cursor.value());
                 }
             }

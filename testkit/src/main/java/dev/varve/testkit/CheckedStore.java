@@ -79,12 +79,14 @@ public final class CheckedStore implements AutoCloseable {
         return store;
     }
 
-    /** Returns all entries of a store. */
+    /** Returns all strings of a store. */
     public static List<StoredEntry> contents(Store store, Order order) {
         List<StoredEntry> entries = new ArrayList<>();
         try (Cursor cursor = store.range(KeyRange.all(), order)) {
             while (cursor.next()) {
-                entries.add(StoredEntry.of(cursor));
+                if (cursor.isString()) {
+                    entries.add(StoredEntry.of(cursor));
+                }
             }
         }
         return entries;

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.storage.Change;
 import dev.varve.storage.Changes;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Cursor;
@@ -77,7 +76,11 @@ class HeadsAndRowsTest {
                     Cursor entries = store.range(KeyRange.all());
                     Cursor keys = snapshot.keys(KeyRange.all(), Order.DESCENDING);
                     Changes changes = store.changes(0)) {
+                assertThat(entries.next() && keys.next()).isTrue();
+                assertThat(entries.isString() || keys.isString()).isFalse();
                 List<ThrowingCallable> reads = List.of(
+                        entries::value,
+                        keys::value,
                         () -> store.get(KEY),
                         () -> store.find(KEY),
                         () -> store.lookup(KEY),
@@ -87,10 +90,9 @@ class HeadsAndRowsTest {
                         .isInstanceOfSatisfying(
                                 StoreException.class,
                                 e -> assertThat(e.isWrongType()).isTrue()));
-                assertThat(entries.next()).isFalse();
-                assertThat(keys.next()).isFalse();
                 assertThat(changes.next()).isTrue();
-                assertThat(changes.changes()).singleElement().isInstanceOf(Change.Delete.class);
+                assertThat(changes.changes()).isEmpty();
+                assertThat(changes.collections()).hasSize(1);
                 assertThat(changes.events()).singleElement().isInstanceOf(Event.Head.class);
             }
             store.put(KEY, VALUE);

@@ -43,7 +43,7 @@ final class RedisExport {
     /** Returns the number of keys for the progress bar; -1 if nobody sees it, or the count fails. */
     static long count(Console console, VarveClient client, RangeQuery range) {
         try {
-            return console.terminal() ? client.countWithTypes(range) : -1;
+            return console.terminal() ? client.count(range) : -1;
         } catch (VarveException e) {
             return -1;
         }

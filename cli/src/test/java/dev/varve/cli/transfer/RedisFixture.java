@@ -216,7 +216,7 @@ abstract class RedisFixture {
         try (VarveClient client = VarveClient.connect(url(server));
                 RangeReader reader = client.entries(RangeQuery.prefix(new byte[0]))) {
             for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
-                if (!Move.isMark(entry.key())) {
+                if (entry.isString() && !Move.isMark(entry.key())) {
                     stored.put(new String(entry.key(), UTF_8), entry);
                 }
             }

@@ -102,7 +102,7 @@ export function show(view) {
     connection = new AbortController();
     const signal = AbortSignal.any([view.signal, connection.signal]);
     try {
-      const query = { prefix: some(prefix), after: revision, types: true, large: sizes ? 'size' : undefined };
+      const query = { prefix: some(prefix), after: revision, large: sizes ? 'size' : undefined };
       sizes = true;
       return await watch(query, signal, working, receive);
     } catch (error) {

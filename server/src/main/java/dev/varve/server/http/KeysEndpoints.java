@@ -87,10 +87,11 @@ final class KeysEndpoints {
             throw new ProblemException(
                     ErrorCode.INVALID_ARGUMENT,
                     "The parameter items cannot be combined with keys_only, count_only or sizes.",
-                    "Use types=true to list or count collections without their items.");
+                    "Leave out items to list or count collections without their items.");
         }
         boolean types = parameters.flag(TYPES) || sizes;
-        RangeQuery shown = items ? page.withItems() : types ? page.withTypes() : page;
+        RangeQuery plain = parameters.isOff(TYPES) ? page : page.withCollections();
+        RangeQuery shown = items ? page.withItems() : types ? page.withTypes() : plain;
         RangeQuery query = keysOnly ? shown.keysOnly() : shown;
         ReadTerms terms = parameters.reads();
         Content content = sizes ? Content.SIZE : keysOnly ? Content.NOTHING : Content.VALUE;

@@ -233,6 +233,11 @@ final class Parameters {
         return flag != null && ParameterText.flag(name, flag);
     }
 
+    /** Returns whether a flag is given as false. */
+    boolean isOff(String name) {
+        return query.optionalText(name) != null && !flag(name);
+    }
+
     /** An optional number of entries; {@link Long#MAX_VALUE} if it is missing. */
     long count(String name) {
         String count = query.optionalText(name);

@@ -114,7 +114,7 @@ final class WatchHandler implements Watcher {
         RevisionToken after = parameters.after();
         String text = parameters.query().optionalText(QueryParameters.HEARTBEAT);
         Duration heartbeat = text == null ? HEARTBEAT : ParameterText.heartbeat(QueryParameters.HEARTBEAT, text);
-        boolean withTypes = parameters.flag(QueryParameters.TYPES);
+        boolean withTypes = !parameters.isOff(QueryParameters.TYPES);
         LargeStrings largeStrings = largeStrings(parameters.query().optionalText(QueryParameters.LARGE));
         long deadline = parameters.deadlineNanos();
         return (connection, request, body) -> {

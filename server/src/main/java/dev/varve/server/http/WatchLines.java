@@ -32,7 +32,7 @@ final class WatchLines {
             if (withTypes || type == KeyType.STRING) {
                 json.collection(key, type.text(), size);
             } else {
-                json.delete(key); // Clients that know only strings must drop their copy of the key.
+                json.delete(key); // A client that has asked only for strings must drop its copy of the key.
             }
         }
 

@@ -167,9 +167,10 @@ public final class RangeEntries implements AutoCloseable {
         };
     }
 
-    /** Tools hold each entry in memory. So a query that takes collections gets a very long string in their form. */
+    /** Tools hold each entry in memory. So a query for types or items gets a very long string like a collection. */
     private boolean needsParts() {
-        return query.withValues() && query.shown() != RangeQuery.Shown.NOTHING && bytes() > StringItem.WHOLE_BYTES_MAX;
+        boolean takesParts = query.shown() == RangeQuery.Shown.TYPES || query.shown() == RangeQuery.Shown.ITEMS;
+        return query.withValues() && takesParts && bytes() > StringItem.WHOLE_BYTES_MAX;
     }
 
     /**

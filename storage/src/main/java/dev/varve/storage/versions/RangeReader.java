@@ -89,7 +89,6 @@ public final class RangeReader implements Closeable {
     private Predicate<RangeItem> expired = item -> false;
     private Consumer<IOException> onFailure = failure -> {};
     private ScanGuard guard = ScanGuard.NONE;
-    private int headBytesMax = Integer.MAX_VALUE;
     private boolean pauses;
 
     /** The number of keys that the reader has passed without showing them, modulo {@link #PAUSE_KEYS}. */
@@ -169,12 +168,6 @@ public final class RangeReader implements Closeable {
     /** Tells a listener of each failure before it is thrown. */
     public RangeReader reporting(Consumer<IOException> listener) {
         onFailure = listener;
-        return this;
-    }
-
-    /** Skips the entries whose values have attributes, and more than this many bytes. */
-    public RangeReader withoutHeadsAbove(int bytes) {
-        headBytesMax = bytes;
         return this;
     }
 
@@ -527,9 +520,6 @@ public final class RangeReader implements Closeable {
         reported = null;
         if (!IndexKey.isRow(key, length)) {
             unflushedDeletes = 0;
-        }
-        if (entry.attributes() && entry.valueLength() > headBytesMax) {
-            return hide(key, length);
         }
         RangeItem item = new RangeItem(key, length, entry);
         if (entry.deadlineMicros() != 0 && expired.test(item)) {

@@ -42,7 +42,7 @@ record Target(VarveClient client, Port.Opener opener, Outage outage) {
     }
 
     long count(RangeQuery range) {
-        return request(server -> server.countWithTypes(range));
+        return request(server -> server.count(range));
     }
 
     <T> T request(Function<VarveClient, T> request) {

@@ -33,7 +33,7 @@ export async function deletePrefix(prefix) {
   const repository = bestRepository(closed.signal);
   const grown = h('div', { class: 'stack', role: 'alert' });
   const countKeys = () => json({
-    path: 'v1/keys', query: { prefix, count_only: true, types: true, timeout: '10m' }, signal: closed.signal,
+    path: 'v1/keys', query: { prefix, count_only: true, timeout: '10m' }, signal: closed.signal,
   });
   Promise.all([countKeys(), repository]).then(([{ count }, best]) => {
     counted = count;
