@@ -8,14 +8,15 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A write that takes effect only if all its conditions hold. Conditions, changes and operations are one atomic step,
- * with one revision. {@link Write} builds commands. Nobody may modify the batch or an array afterwards: later commands
- * may be decided by them, also after the answer.
+ * A write that takes effect only if all its conditions hold. Conditions, changes and operations are atomic, and have
+ * one revision unless the command has steps. {@link Write} builds commands. Nobody may modify the batch or an array
+ * afterwards: later commands may be decided by them, also after the answer.
  *
  * @param conditions checked in this order
  * @param changes the changes that need no read
@@ -27,6 +28,9 @@ import org.jspecify.annotations.Nullable;
  * @param sender the user who sends it
  * @param users the rows of users that it changes, or null. Later commands are checked against them
  * @param observer learns what the command waits for, or null. It stays on this node if the command is forwarded
+ * @param steps the indexes of the operations that begin a further <em>step</em>, or those of the changes if there are
+ *     no operations; null for one step. Each step takes a revision, and the outcome has the last one. So the commands
+ *     of a Redis pipeline share a run and a record of the log, but readers of the log see them one by one
  */
 public record Command(
         List<Condition> conditions,
@@ -37,7 +41,8 @@ public record Command(
         @Nullable RequestId request,
         Sender sender,
         @Nullable SystemRows users,
-        @Nullable WaitObserver observer) {
+        @Nullable WaitObserver observer,
+        @Nullable BitSet steps) {
 
     /** What an operation takes besides its keys and values. */
     private static final int OPERATION_BYTES = 64;
@@ -57,7 +62,7 @@ public record Command(
         operations = List.copyOf(operations);
     }
 
-    /** Creates a command without an observer. */
+    /** Creates a command without an observer, in one step. */
     public Command(
             List<Condition> conditions,
             WriteBatch changes,
@@ -67,27 +72,31 @@ public record Command(
             @Nullable RequestId request,
             Sender sender,
             @Nullable SystemRows users) {
-        this(conditions, changes, operations, onFailure, resultBytesMax, request, sender, users, null);
+        this(conditions, changes, operations, onFailure, resultBytesMax, request, sender, users, null, null);
     }
 
     /** Returns this command under a name, so that it takes effect only once even if it is submitted again. */
     public Command named(RequestId id) {
-        return new Command(conditions, changes, operations, onFailure, resultBytesMax, id, sender, users, observer);
+        return new Command(
+                conditions, changes, operations, onFailure, resultBytesMax, id, sender, users, observer, steps);
     }
 
     /** Returns this command as one of another sender. */
     public Command by(Sender other) {
-        return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users, observer);
+        return new Command(
+                conditions, changes, operations, onFailure, resultBytesMax, request, other, users, observer, steps);
     }
 
     /** Returns this command as one of another sender, who observes it. */
     public Command by(Sender other, WaitObserver waits) {
-        return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users, waits);
+        return new Command(
+                conditions, changes, operations, onFailure, resultBytesMax, request, other, users, waits, steps);
     }
 
     /** Returns this command with other changes, and without operations. */
     Command withOnly(WriteBatch plain) {
-        return new Command(conditions, plain, List.of(), onFailure, resultBytesMax, request, sender, users, observer);
+        return new Command(
+                conditions, plain, List.of(), onFailure, resultBytesMax, request, sender, users, observer, steps);
     }
 
     /** Returns until when the command may wait; see {@link WaitObserver#deadlineNanos}. */
@@ -124,6 +133,16 @@ public record Command(
             }
         }
         return bytes;
+    }
+
+    /** Returns whether the operation at an index begins a further step; see {@link #steps}. */
+    boolean beginsStep(int index) {
+        return steps != null && steps.get(index);
+    }
+
+    /** Returns whether this consists of several commands of a client, which can also be submitted one by one. */
+    boolean isPipeline() {
+        return steps != null || has(EncodedOperation::isInPipeline);
     }
 
     /** Returns whether one of the operations is an {@link EncodedOperation}. */

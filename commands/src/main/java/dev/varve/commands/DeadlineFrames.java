@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.DeadlineRow;
@@ -76,6 +77,18 @@ final class DeadlineFrames {
     /** Adds the deletes of the expired keys to a batch, as later commands must see them. */
     void addTo(WriteBatch batch) {
         expiredRows.forEach(row -> batch.delete(DeadlineRow.key(row)));
+    }
+
+    /** Moves the changes of rows so far into the current step of a batch. */
+    void moveRowsTo(CollectionChanges step) {
+        for (int i = 0; i < oldRows.size(); i++) {
+            step.changeSystemRow(oldRows.get(i), false);
+        }
+        for (int i = 0; i < newRows.size(); i++) {
+            step.changeSystemRow(newRows.get(i), true);
+        }
+        oldRows.clear();
+        newRows.clear();
     }
 
     /** Adds the frames for the log. The delete of an expired key has a form of its own: it names the deadline. */

@@ -47,6 +47,9 @@ final class ExpiringPuts {
         command.changes().mutations().forEach(changes::add);
         for (Operation operation : command.operations()) {
             Operation.Set set = (Operation.Set) operation;
+            if (command.beginsStep(changes.size())) {
+                CollectionChanges.of(changes).endStep(changes.size());
+            }
             long deadline = set.expiry().deadline(0, times);
             if (!quotas.isEmpty() && quotas.of(set.key()) != null) {
                 return null;

@@ -14,7 +14,6 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.SpaceClaim;
@@ -389,7 +388,7 @@ final class Participant {
         boolean commits = lock.outcome != ShardRequest.Finish.ABORTED;
         SystemRows finish = frames -> {
             if (commits) {
-                lock.slice.addTo(CommitRevision.add(frames, lock.outcome));
+                lock.slice.addToFinish(frames, lock.outcome);
                 Optional.ofNullable(retiredBy(lock)).ifPresent(retired -> retired.addTo(frames));
             }
             return frames.add(

@@ -7,7 +7,6 @@ import dev.varve.commands.collections.Pieces;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredRows;
-import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
@@ -75,7 +74,7 @@ final class PieceWriter implements Pieces {
 
     /** The other commands of a pipeline would keep their keys as long. Its sender submits them singly instead. */
     private void requireOwnThread() {
-        if (command.command.has(EncodedOperation::isInPipeline)) {
+        if (command.command.isPipeline()) {
             throw prior.abort(new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the pipeline would store more than " + state.batchBytesMax() + " bytes (--max-batch-bytes)"));

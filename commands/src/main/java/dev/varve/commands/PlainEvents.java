@@ -29,25 +29,24 @@ final class PlainEvents {
         return false;
     }
 
-    /** Returns a copy of the changes, with their events. */
-    static WriteBatch copy(WriteBatch changes, EventSetting setting, PriorState prior) {
+    /** Returns a copy of the plain changes of a command, with their events. */
+    static WriteBatch copy(Command command, EventSetting setting, PriorState prior) {
+        WriteBatch changes = command.changes();
         WriteBatch copy = new WriteBatch();
+        Set<HeldKey> written = concern(setting, changes) ? new HashSet<>() : null;
         for (int i = 0; i < changes.size(); i++) {
+            if (command.beginsStep(i)) {
+                CollectionChanges.of(copy).endStep(i);
+            }
             Mutation mutation = changes.mutations().get(i);
-            if (mutation instanceof Mutation.PutUntil put && CollectionChanges.isIndexed(changes, i)) {
+            boolean isIndexed = CollectionChanges.isIndexed(changes, i);
+            if (mutation instanceof Mutation.PutUntil put && isIndexed) {
                 CollectionChanges.of(copy).putIndexed(put.key(), put.value(), put.deadlineMicros());
             } else {
                 copy.add(mutation);
             }
-        }
-        if (!concern(setting, changes)) {
-            return copy;
-        }
-        CollectionChanges events = CollectionChanges.of(copy);
-        events.markListingEvents();
-        Set<HeldKey> written = new HashSet<>();
-        for (int i = 0; i < changes.size(); i++) {
-            if (changes.mutations().get(i) instanceof Mutation.OfKey change) {
+            if (written != null && mutation instanceof Mutation.OfKey change) {
+                CollectionChanges events = CollectionChanges.of(copy);
                 boolean puts = change instanceof Mutation.OfValue;
                 prior.spend(1, change.key().length);
                 if (puts
@@ -57,12 +56,15 @@ final class PlainEvents {
                     add(events, setting, KeyEvent.NEW, change.key());
                 }
                 add(events, setting, puts ? KeyEvent.SET : KeyEvent.DEL, change.key());
-                if (CollectionChanges.isIndexed(changes, i)) {
+                if (isIndexed) {
                     add(events, setting, KeyEvent.EXPIRE, change.key());
                 }
             }
         }
-        prior.checkEvents(CollectionChanges.eventBytes(copy));
+        if (written != null) {
+            CollectionChanges.of(copy).markListingEvents();
+            prior.checkEvents(CollectionChanges.eventBytes(copy));
+        }
         return copy;
     }
 

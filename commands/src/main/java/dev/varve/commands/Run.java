@@ -259,7 +259,7 @@ final class Run {
     private void encodeChanges() {
         EventSetting events = state.events();
         boolean hasEvents = PlainEvents.concern(events, command.changes());
-        WriteBatch changes = hasEvents ? PlainEvents.copy(command.changes(), events, prior) : command.changes();
+        WriteBatch changes = hasEvents ? PlainEvents.copy(command, events, prior) : command.changes();
         Effects encoded = hasEvents ? null : pending.encodedFor(proposer);
         if (pending.huge) {
             prior.admitValues(changes);
@@ -274,11 +274,15 @@ final class Run {
             prior.beforeArray((1 + PendingCommand.LOG_COPIES) * pending.sizeBytes);
         }
         WriteView view = new WriteView(prior, state, pending);
+        WriteBatch changes = PlainEvents.copy(command, view.events, prior);
         List<Result> results = new ArrayList<>(command.operations().size());
         long resultBytes = 0;
         for (int i = 0; i < command.operations().size(); i++) {
             Operation operation = command.operations().get(i);
             prior.operation = i;
+            if (command.beginsStep(i)) {
+                view.endStep(changes);
+            }
             Result result = operation.apply(view);
             if (result.failure() != null && command.onFailure() == Command.OnFailure.ABORT) {
                 throw result.failure() == Result.Failure.WRONG_TYPE
@@ -302,7 +306,6 @@ final class Run {
         if (resultBytes > command.resultBytesMax()) {
             encodeRefusal(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null));
         } else {
-            WriteBatch changes = PlainEvents.copy(command.changes(), view.events, prior);
             view.addTo(changes);
             encode(changes, view, results);
         }
@@ -339,7 +342,8 @@ final class Run {
     }
 
     private void encode(WriteBatch changes, WriteView view, List<Result> results) {
-        boolean changesNothing = changes.isEmpty() && !view.deadlines().changesRows();
+        boolean changesNothing =
+                !CollectionChanges.hasChanges(changes) && !view.deadlines().changesRows();
         RequestRecord row = row(results, changesNothing);
         long eventBytes = CollectionChanges.eventBytes(changes);
         if (eventBytes > 0) { // A message between nodes has room for one batch beside the changes.

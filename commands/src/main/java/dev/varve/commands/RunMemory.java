@@ -111,7 +111,7 @@ abstract class RunMemory extends RunBudget {
      */
     private long withMargin() {
         long bytes = state.limits().writeBytesMax();
-        return command.command.has(EncodedOperation::isInPipeline) ? bytes : bytes + bytes / MARGIN_DIVISOR;
+        return command.command.isPipeline() ? bytes : bytes + bytes / MARGIN_DIVISOR;
     }
 
     /** Counts bytes that the run reads and keeps. */
@@ -219,7 +219,7 @@ abstract class RunMemory extends RunBudget {
                         || command.has(EncodedOperation::setsMany))
                 && command.onFailure() == Command.OnFailure.CONTINUE
                 && command.hasEncoded()
-                && !command.has(EncodedOperation::isInPipeline);
+                && !command.isPipeline();
     }
 
     boolean isLarge() {

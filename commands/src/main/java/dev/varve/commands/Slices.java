@@ -24,8 +24,10 @@ import dev.varve.storage.format.SpaceClaim;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +53,12 @@ final class Slices implements Proposer {
     private final LockSet locks;
     private final Supplier<String> remedy;
     private final Map<Integer, Slice> slices = new HashMap<>();
+    /** How many steps follow the one that is being dealt; negative if the write has no steps. */
+    private int following = -1;
+
+    /** The shards whose slices have the mark of that step. */
+    private final Set<Integer> marked = new HashSet<>();
+
     private List<Integer> participants = List.of();
     private SpaceClaim homeClaim = SpaceClaim.DELETES;
     private long homeBytes;
@@ -119,7 +127,17 @@ final class Slices implements Proposer {
         locks.shards().stream().map(ShardReply.Locked::descriptor).forEach(shards::add);
         Map<Integer, FrameEncoder> frames = new HashMap<>();
         shards.forEach(shard -> frames.put(shard.id(), new FrameEncoder(0)));
-        Slice.forEach(whole.payload(), frame -> deal(frame, shards, frames));
+        following = whole.writes() > 1 ? whole.writes() : -1;
+        Slice.forEach(whole.payload(), frame -> {
+            if (frame.first() && following > 0) {
+                following--;
+                marked.clear();
+                var _ = encoder(frames, home.id()); // The home gives each step its revision.
+            }
+            if (frame.kind() != FrameKind.STEP) {
+                deal(frame, shards, frames);
+            }
+        });
 
         boolean shrinks = whole.claim() == SpaceClaim.SHRINKING;
         frames.forEach((shard, own) -> slices.put(shard, Slice.of(own, shrinks)));
@@ -152,8 +170,13 @@ final class Slices implements Proposer {
         }
     }
 
-    private static FrameEncoder encoder(Map<Integer, FrameEncoder> frames, int shard) {
-        return frames.computeIfAbsent(shard, _ -> new FrameEncoder(0));
+    /** Returns the frames of a shard, in which the current step has begun. */
+    private FrameEncoder encoder(Map<Integer, FrameEncoder> frames, int shard) {
+        FrameEncoder slice = frames.computeIfAbsent(shard, _ -> new FrameEncoder(0));
+        if (following >= 0 && marked.add(shard)) {
+            Slice.beginStep(slice, following);
+        }
+        return slice;
     }
 
     /** Returns the key with which a frame goes, or null if it stays in the home. */

@@ -2,10 +2,12 @@ package dev.varve.commands;
 
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteBatch;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +25,7 @@ public final class Write {
     private Command.OnFailure onFailure = Command.OnFailure.ABORT;
     private int resultBytesMax = Integer.MAX_VALUE;
     private @Nullable WaitObserver observer;
+    private @Nullable BitSet steps;
 
     /** Sets the value of a key. */
     public Write put(byte[] key, byte[] value) {
@@ -89,6 +92,25 @@ public final class Write {
         return onlyIf(new Condition.ValueIs(key, value));
     }
 
+    /**
+     * Cuts the finished write into {@linkplain Command#steps steps}. Needs level 10, and may be called once.
+     *
+     * @throws IllegalArgumentException if a step would be empty, or the write has both plain changes and operations
+     */
+    public Write inSteps(BitSet starts) {
+        if (starts.isEmpty()
+                || starts.get(0)
+                || starts.length() > size()
+                || (changes.size() > 0 && !operations.isEmpty())) {
+            throw new IllegalArgumentException("a write of " + size() + " changes cannot have steps at " + starts);
+        }
+        steps = starts;
+        for (int i = starts.nextSetBit(0); i > 0 && operations.isEmpty(); i = starts.nextSetBit(i + 1)) {
+            CollectionChanges.of(changes).endStep(i);
+        }
+        return this;
+    }
+
     /** Reports the waits of the command, if this node decides it. */
     public Write observedBy(WaitObserver waits) {
         observer = waits;
@@ -112,7 +134,8 @@ public final class Write {
 
     /** Returns the command. It shares the plain changes with this builder. */
     public Command command(Sender sender) {
-        return new Command(conditions, changes, operations, onFailure, resultBytesMax, null, sender, null, observer);
+        return new Command(
+                conditions, changes, operations, onFailure, resultBytesMax, null, sender, null, observer, steps);
     }
 
     private Write onlyIf(Condition condition) {

@@ -23,6 +23,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.Stored;
@@ -48,10 +49,17 @@ import org.jspecify.annotations.Nullable;
  * The view of the operations of one {@link Run}. It buffers their changes above the {@link PriorState}, each key once
  * with its last state. It deletes the rows of collections that are replaced, and maintains the deadline rows.
  * Not thread-safe.
+ *
+ * <p>If the command has {@linkplain Command#steps steps}, the changes of each are <em>logged</em> at its end: they
+ * enter the batch, exactly as a command of its own would write them. They also stay in the view, where later steps read
+ * them.
  */
 final class WriteView extends LimitedView {
 
     private static final StoredValue EMPTY = new StoredValue(new byte[0], 0);
+
+    /** A key that an earlier step has deleted. */
+    private static final Change DELETED = new Change(false, 0, null, true);
 
     /** The memory of the objects for a changed key or row, until its write is encoded. */
     private static final int CHANGE_OBJECT_BYTES = 140;
@@ -75,6 +83,9 @@ final class WriteView extends LimitedView {
 
     private final Map<HeldKey, Change> changes = new LinkedHashMap<>(4);
 
+    /** The keys that the current step has changed, some perhaps twice. Null if the command has no steps. */
+    private final @Nullable List<HeldKey> stepKeys;
+
     /** The collections that operations have opened or created, unless they are replaced since. Null if none. */
     private @Nullable Map<HeldKey, Opened> opened;
 
@@ -93,6 +104,7 @@ final class WriteView extends LimitedView {
     /** The size of the last large row that was added to the write; 0 if it may have left it. */
     private long largeRowBytes;
 
+    private int messageCount;
     private long messageBytes;
     private long eventBytes;
 
@@ -110,7 +122,16 @@ final class WriteView extends LimitedView {
     /** Changes of rows that leave all heads as they are, or null. */
     private @Nullable RowChanges headlessRows;
 
+    // What the logged changes do. A full disk takes a write that puts heads, removes members, and adds nothing.
+    private boolean adds;
+    private boolean putsHead;
+    private boolean removes;
+
     private List<KeyRange> deletedRanges = List.of();
+
+    /** The ranges that the current step has deleted. */
+    private List<KeyRange> stepRanges = List.of();
+
     private List<Message> messages = List.of();
     private final DeadlineFrames deadlines = new DeadlineFrames();
 
@@ -119,15 +140,21 @@ final class WriteView extends LimitedView {
     /**
      * A changed key.
      *
-     * @param existed whether the key existed before the command
+     * @param existed whether the key existed before the step
      * @param formerMicros the deadline that it had in the store; 0 if it had none, or an indexed one
      * @param now null if the key is deleted. A collection is among the {@link #opened} ones, and may be empty
+     * @param isLogged whether an earlier step has made the change. The other components then describe its result
      */
     private record Change(
-            boolean existed, long formerMicros, @Nullable StoredValue now) {
+            boolean existed, long formerMicros, @Nullable StoredValue now, boolean isLogged) {
 
+        Change(boolean existed, long formerMicros, @Nullable StoredValue now) {
+            this(existed, formerMicros, now, false);
+        }
+
+        /** Returns the bytes that leave the write if the key changes again. */
         long stringBytes() {
-            return now != null && now.isPlain() ? now.length() : 0;
+            return now != null && now.isPlain() && !isLogged ? now.length() : 0;
         }
     }
 
@@ -139,8 +166,10 @@ final class WriteView extends LimitedView {
         final HeldKey name;
         final KeyRows rows;
 
-        /** The head before the command, or null if the command has created the collection. */
-        final @Nullable Head origin;
+        private @Nullable Head origin;
+
+        /** The head that the last step has logged, until {@link #origin()} decodes it. */
+        private byte @Nullable [] loggedHead;
 
         boolean isChanged;
         boolean isReplaced;
@@ -182,6 +211,24 @@ final class WriteView extends LimitedView {
             this.isChanged = true;
         }
 
+        /** Returns the head before the step, or null if the step has created the collection. */
+        @Nullable
+        Head origin() {
+            if (loggedHead != null) {
+                origin = Head.decode(loggedHead);
+                loggedHead = null;
+            }
+            return origin;
+        }
+
+        /** Continues from the head that a step has logged. The bytes of that step stay counted. */
+        void endStep(byte @Nullable [] head) {
+            loggedHead = head;
+            isChanged = false;
+            countedBytes = 0;
+            rows.endStep();
+        }
+
         @Override
         public @Nullable Buckets counts(CountRequest request) {
             return prior.counts(prior.key(name.key, Need.VERSION), request);
@@ -195,9 +242,10 @@ final class WriteView extends LimitedView {
             assembled = null;
             if (!isChanged) {
                 require(Right.Kind.WRITE, name.key);
-                long deadline = prior.key(name.key, Need.VERSION).deadlineMicros;
-                if (prior.charge != null && origin != null) {
-                    prior.charge.replaces(name.key, origin);
+                Change logged = stepKeys == null ? null : changes.get(name);
+                long deadline = logged == null ? prior.key(name.key, Need.VERSION).deadlineMicros : logged.formerMicros;
+                if (prior.charge != null) {
+                    prior.charge.replaces(name.key, Objects.requireNonNull(origin()));
                 }
                 set(name, new Change(true, deadline, StoredValue.withoutBytes(rows.type(), deadline)));
                 keyBytes += StoreOptions.CHANGE_BYTES; // The rows count the key and the head.
@@ -213,7 +261,7 @@ final class WriteView extends LimitedView {
             if (rows.pendingBytes() >= state.pieceBytes()) {
                 if (rows.isInPieces()) {
                     rows.writePieces(prior.pieces());
-                } else if (prior.mayWritePieces(name.key, origin == null)) {
+                } else if (prior.mayWritePieces(name.key, origin() == null)) {
                     large = large == null ? new LinkedHashSet<>() : large;
                     large.add(this);
                 }
@@ -259,6 +307,7 @@ final class WriteView extends LimitedView {
         this.pending = pending;
         this.sender = pending.command.sender();
         this.times = pending.times();
+        this.stepKeys = pending.command.steps() == null ? null : new ArrayList<>();
     }
 
     // ---- For operations: keys ----
@@ -401,6 +450,11 @@ final class WriteView extends LimitedView {
         if (before != null) {
             countWritten(-before.stringBytes());
             present = before.now == null ? 0 : before.now.deadlineMicros();
+            if (prior.charge != null && before.isLogged && former != null) {
+                prior.charge.replaces(name.key, Objects.requireNonNull(former.origin()));
+            } else if (prior.charge != null && before.isLogged && before.now != null) {
+                prior.charge.replaces(name.key, before.now.length());
+            }
         } else if (isInDeletedRange(name.key)) {
             before = new Change(false, 0, null);
         } else {
@@ -436,12 +490,16 @@ final class WriteView extends LimitedView {
         checkStored();
     }
 
-    /** Sets the change of a key. Returns whether it is the first one. */
+    /** Sets the change of a key. Returns whether it is the first one in this step. */
     private boolean set(HeldKey name, Change change) {
         Change before = changes.put(name, change);
         int rows = deadlineRows(change) - (before == null ? 0 : deadlineRows(before));
         deadlineBytes += (long) rows * (DEADLINE_ROW_BYTES + name.key.length);
-        return before == null;
+        boolean isFirst = before == null || before.isLogged;
+        if (isFirst && stepKeys != null) {
+            stepKeys.add(name);
+        }
+        return isFirst;
     }
 
     /** Returns how many deadline rows a change deletes and adds. */
@@ -524,6 +582,9 @@ final class WriteView extends LimitedView {
         }
         if (!deletedRanges.contains(range)) {
             deletedRanges = with(deletedRanges, range);
+        }
+        if (!stepRanges.contains(range)) {
+            stepRanges = with(stepRanges, range);
         }
     }
 
@@ -624,6 +685,9 @@ final class WriteView extends LimitedView {
     private void discard(Opened collection) {
         opened().remove(collection.name);
         collection.isReplaced = true;
+        if (!changedRows.isEmpty()) {
+            changedRows.remove(collection.name);
+        }
         if (large != null) {
             large.remove(collection);
         }
@@ -634,9 +698,10 @@ final class WriteView extends LimitedView {
 
     /** Deletes the stored rows of a collection that is gone. An emptied one has the deletes among its changes. */
     private void deleteRows(Opened collection) {
-        if (collection.origin != null && collection.rows.count() > 0) {
-            deadRows().add(collection.name.key, collection.origin);
-        } else if (collection.origin != null) {
+        Head origin = collection.origin();
+        if (origin != null && collection.rows.count() > 0) {
+            deadRows().add(collection.name.key, origin);
+        } else if (origin != null) {
             deadRows().add(collection.rows);
         }
     }
@@ -700,6 +765,7 @@ final class WriteView extends LimitedView {
                 isScoped
                         ? write -> write.publish(channel, message, sharded, scope)
                         : write -> write.publish(channel, message, sharded));
+        messageCount++;
         countWritten(bytes);
         checkSize();
         return isScoped ? scope : ScopedChannel.UNSCOPED;
@@ -738,6 +804,7 @@ final class WriteView extends LimitedView {
         if (encoded != null) {
             prior.spend(1, key.length);
             messages = with(messages, write -> write.emit(key, encoded));
+            messageCount++;
             eventBytes += StoreOptions.CHANGE_BYTES + key.length + encoded.length;
             prior.checkEvents(eventBytes);
             holdView();
@@ -746,7 +813,7 @@ final class WriteView extends LimitedView {
     }
 
     private long eventMemory() {
-        return eventBytes == 0 ? 0 : 2 * eventBytes + (long) EVENT_OBJECT_BYTES * messages.size();
+        return eventBytes == 0 ? 0 : 2 * eventBytes + (long) EVENT_OBJECT_BYTES * messageCount;
     }
 
     private static <T> List<T> with(List<T> list, T element) {
@@ -855,26 +922,13 @@ final class WriteView extends LimitedView {
 
     // ---- For the run ----
 
-    /** Adds the changes to a batch, as later commands must see them. Called once, after the last operation. */
+    /** Adds the changes of the last step to a batch, as later commands must see them. Called after all operations. */
     void addTo(WriteBatch batch) {
-        if (!deletedRanges.isEmpty()) {
-            deletedRanges.forEach(batch::deleteRange);
-        }
-        deadlines.addTo(batch);
-        if (deadRows != null) {
-            deadRows.addTo(batch);
-        }
-        if (headlessRows != null) {
-            headlessRows.addTo(CollectionChanges.of(batch));
-        }
-        changes.forEach((name, change) -> add(batch, name, change));
-        if (!messages.isEmpty()) {
-            messages.forEach(each -> each.accept(CollectionChanges.of(batch)));
-        }
+        log(batch);
         if (listsEvents && !batch.isEmpty()) {
             CollectionChanges.of(batch).markListingEvents();
         }
-        if (opened != null && onlyRemoves()) {
+        if (putsHead && removes && !adds && messageBytes == 0) {
             CollectionChanges.of(batch).markShrinking();
         }
         if (prior.isLarge()) { // Makes room for the encoded write.
@@ -883,25 +937,71 @@ final class WriteView extends LimitedView {
         }
     }
 
+    /** Adds the changes of the current step to a batch, and begins the next step. */
+    void endStep(WriteBatch batch) {
+        log(batch);
+        countWritten(deadRowBytes());
+        deadRows = null;
+        stepRanges = List.of();
+        messages = List.of();
+        Objects.requireNonNull(stepKeys).clear();
+        deadlines.moveRowsTo(CollectionChanges.of(batch));
+        CollectionChanges.of(batch).endStep(batch.size());
+    }
+
+    private void log(WriteBatch batch) {
+        if (!stepRanges.isEmpty()) {
+            stepRanges.forEach(batch::deleteRange);
+        }
+        deadlines.addTo(batch);
+        if (deadRows != null) {
+            deadRows.addTo(batch);
+            removes = true;
+        }
+        if (headlessRows != null) {
+            headlessRows.addTo(CollectionChanges.of(batch));
+        }
+        if (stepKeys == null) {
+            changes.forEach((name, change) -> add(batch, name, change));
+        }
+        for (int i = 0; stepKeys != null && i < stepKeys.size(); i++) {
+            HeldKey name = stepKeys.get(i);
+            Change change = changes.get(name);
+            if (change != null && !change.isLogged) { // Otherwise the step has deleted a range with the key.
+                add(batch, name, change);
+                changes.put(name, markLogged(batch, name, change));
+            }
+        }
+        if (!messages.isEmpty()) {
+            messages.forEach(each -> each.accept(CollectionChanges.of(batch)));
+        }
+    }
+
+    /** Returns what later steps must know of a change that has just entered the batch. */
+    private Change markLogged(WriteBatch batch, HeldKey name, Change change) {
+        StoredValue now = now(name, change);
+        byte[] value =
+                now == null ? null : ((Mutation.OfValue) batch.mutations().getLast()).value();
+        if (change.now != null && !change.now.isPlain()) {
+            Opened collection = collection(name);
+            collection.endStep(value);
+            if (value == null) {
+                discard(collection);
+            } else {
+                prior.spend(0, value.length);
+            }
+        }
+        if (now == null || value == null) {
+            return DELETED;
+        }
+        long deadline = now.deadlineMicros();
+        StoredValue kept = now.isDraft() ? new StoredValue(value, deadline) : change.now; // The next edit copies it.
+        return new Change(true, isIndexed(now, change) ? 0 : deadline, kept, true);
+    }
+
     /** Returns the size of the deadline rows in the write. */
     long deadlineBytes() {
         return deadlineBytes;
-    }
-
-    /** Returns whether the write puts a head, removes members and adds nothing, so that a full disk can take it. */
-    private boolean onlyRemoves() {
-        boolean putsHead = false;
-        boolean removes = deadRows != null;
-        for (Map.Entry<HeldKey, Change> change : changes.entrySet()) {
-            StoredValue now = now(change.getKey(), change.getValue());
-            KeyRows rows = now == null || now.isPlain() ? null : collection(change.getKey()).rows;
-            if (now != null && (rows == null || rows.hasGrown())) {
-                return false;
-            }
-            putsHead |= rows != null;
-            removes |= rows == null ? change.getValue().existed : rows.hasShrunk();
-        }
-        return putsHead && removes && messageBytes == 0;
     }
 
     /** Returns the changes for the log. {@link DeadlineFrames} has those of expired keys. */
@@ -931,6 +1031,10 @@ final class WriteView extends LimitedView {
         RowChanges rows = change.now == null || change.now.isPlain()
                 ? null
                 : collection(name).rows.addRowsTo(batch);
+        KeyRows members = now == null || now.isPlain() ? null : collection(name).rows;
+        adds |= now != null && (members == null || members.hasGrown());
+        putsHead |= members != null;
+        removes |= members == null ? change.existed : members.hasShrunk();
         if (now == null && !change.existed) {
             return;
         } else if (now == null) {
@@ -963,7 +1067,8 @@ final class WriteView extends LimitedView {
         if (dueMicros == 0) {
             return 0;
         }
-        if (dueMicros != keyMicros && (collection.origin == null || dueMicros != collection.origin.fieldsDueMicros())) {
+        Head origin = collection.origin();
+        if (dueMicros != keyMicros && (origin == null || dueMicros != origin.fieldsDueMicros())) {
             deadlines.move(collection.name.key, 0, dueMicros);
             deadlineBytes += DEADLINE_ROW_BYTES + collection.name.key.length;
         }

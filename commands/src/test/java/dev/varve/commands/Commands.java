@@ -48,7 +48,8 @@ final class Commands {
                 command.request(),
                 command.sender(),
                 command.users(),
-                observer);
+                observer,
+                command.steps());
     }
 
     static Command of(List<Operation> operations) {

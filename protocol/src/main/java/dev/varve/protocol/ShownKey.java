@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * A key, a prefix or a name in a report. Its JSON is a part of the enclosing object; for a field {@code key}:
  *
  * <ul>
- *   <li>{@code "key":"app/a"}, or {@code "key64":"/wA="} if it is not UTF-8 or {@linkplain JsonText#isBinary is binary};
+ *   <li>{@code "key":"app/a"}, or {@code "key64":"/wA="} if it is not UTF-8, or has many control characters;
  *   <li>also {@code "cut":true} if these are only its first bytes;
  *   <li>only {@code "hidden":true} if the user may not read it.
  * </ul>

@@ -12,7 +12,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Checks a batch against the limits and turns it into the frames of one client write. */
+/** Checks a batch against the limits and turns it into the frames of one client write for each of its steps. */
 final class BatchEncoder {
 
     private static final byte[] NOTHING = new byte[0];
@@ -74,18 +74,39 @@ final class BatchEncoder {
                     options.maxBatchBytes(),
                     "maxBatchBytes");
         }
-        boolean distinct = mutations.size() == 1 || (collections != null && collections.isDistinct());
-        List<Integer> effective = distinct ? null : effective(mutations);
-        boolean listsEvents = collections != null && collections.listsEvents();
         bytes += deadlineBytes + CollectionChanges.eventBytes(batch);
         FrameEncoder frames = new FrameEncoder((int) Math.min(bytes, Integer.MAX_VALUE - 16));
-        boolean first = true;
-        for (int i = 0; i < (effective == null ? mutations : effective).size(); i++) {
-            int index = effective == null ? i : effective.get(i);
-            switch (mutations.get(index)) {
+        if (collections == null) {
+            add(frames, batch, 0, mutations.size());
+            return frames;
+        }
+        for (int step = 0, from = 0; step < collections.steps(); step++) {
+            if (step > 0) {
+                frames.nextWrite();
+            }
+            int to = collections.mutationsThrough(step);
+            add(frames, batch, from, to);
+            collections.addTo(frames, step);
+            from = to;
+        }
+        if (inParts) {
+            frames.cutInto(Math.min(options.maxBatchBytes(), WriteParts.USUAL_BYTES));
+        }
+        return frames.fillWrite();
+    }
+
+    /** Adds the mutations from one index (inclusive) to another (exclusive) to a client write. */
+    private static void add(FrameEncoder frames, WriteBatch batch, int from, int to) {
+        CollectionChanges collections = batch.collections();
+        boolean distinct = to - from <= 1 || (collections != null && collections.isDistinct());
+        List<Integer> effective = distinct ? null : effective(batch.mutations(), from, to);
+        boolean listsEvents = collections != null && collections.listsEvents();
+        for (int i = 0; i < (effective == null ? to - from : effective.size()); i++) {
+            int index = effective == null ? from + i : effective.get(i);
+            switch (batch.mutations().get(index)) {
                 case Mutation.OfValue put ->
                     frames.put(
-                            first,
+                            frames.beginsWrite(),
                             Frames.USER,
                             put.key(),
                             put.value(),
@@ -93,17 +114,9 @@ final class BatchEncoder {
                             CollectionChanges.marks(batch, index),
                             CollectionChanges.origin(batch, index));
                 case Mutation.Delete delete -> frames.delete(delete.key(), 0, listsEvents);
-                case Mutation.DeleteRange delete -> add(frames, first, delete.range());
+                case Mutation.DeleteRange delete -> add(frames, frames.beginsWrite(), delete.range());
             }
-            first = false;
         }
-        if (collections != null) {
-            collections.addTo(frames);
-        }
-        if (inParts) {
-            frames.cutInto(Math.min(options.maxBatchBytes(), WriteParts.USUAL_BYTES));
-        }
-        return frames;
     }
 
     /** A large value comes with its key, a head and some other rows. */
@@ -211,10 +224,10 @@ final class BatchEncoder {
      * applies before the other changes of its write. Then the last change of each key, unless a later range delete
      * removes the key.
      */
-    private static List<Integer> effective(List<Mutation> mutations) {
+    private static List<Integer> effective(List<Mutation> mutations, int from, int to) {
         List<Integer> ranges = new ArrayList<>();
         NavigableMap<byte[], Integer> last = new TreeMap<>(Arrays::compareUnsigned);
-        for (int i = 0; i < mutations.size(); i++) {
+        for (int i = from; i < to; i++) {
             switch (mutations.get(i)) {
                 case Mutation.OfKey change -> last.put(change.key(), i);
                 case Mutation.DeleteRange delete -> {

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a {@link WriteBatch} that only the server writes: heads and rows of collections, messages, indexed
- * deadlines, and origins. If several changes concern a row, the last one counts. Arrays are not copied. Not
- * thread-safe.
+ * deadlines, origins, and {@linkplain #endStep steps}. If several changes of a step concern a row, the last one counts.
+ * Arrays are not copied. Not thread-safe.
  *
  * @hidden
  */
@@ -28,6 +28,7 @@ public final class CollectionChanges {
     private static final int FRAME_KEY_BYTES_MAX = 0xffff;
     private static final byte[] NOTHING = {};
     private static final long[] NO_ORIGINS = {};
+    private static final int[] NO_STEPS = {};
 
     private final WriteBatch batch;
 
@@ -39,12 +40,19 @@ public final class CollectionChanges {
 
     private final NavigableMap<byte[], Frame> rows = new TreeMap<>(Arrays::compareUnsigned);
 
-    /** Range deletes of rows, messages and events. */
+    /** Range deletes of rows, messages and events; and the rows of the steps that have ended. */
     private final List<Frame> others = new ArrayList<>(0);
 
     private long earliestIndexedMicros = Long.MAX_VALUE;
     private long sizeBytes;
-    private int events;
+
+    /** The number of events and system rows among the {@link #others}. They do not count as changes. */
+    private int uncounted;
+
+    /** For each step that has ended: the number of mutations up to its end, and the number of {@link #others}. */
+    private int[] stepEnds = NO_STEPS;
+
+    private int endedSteps;
     private long eventBytes;
     private boolean listsEvents;
     private boolean shrinks;
@@ -220,8 +228,39 @@ public final class CollectionChanges {
         limit("the key", key, FRAME_KEY_BYTES_MAX);
         Frame frame = new Plain(FrameKind.MESSAGE, Frames.EVENTS, key, event);
         others.add(frame);
-        events++;
+        uncounted++;
         eventBytes += frame.sizeBytes();
+    }
+
+    /** Puts a row without a value into the system keyspace, or deletes it. It counts against no limit. */
+    public void changeSystemRow(byte[] key, boolean exists) {
+        others.add(new Plain(exists ? FrameKind.PUT : FrameKind.DELETE, Frames.SYSTEM, key, NOTHING));
+        uncounted++;
+    }
+
+    /**
+     * Ends a <em>step</em> of the batch. Each step is a client write with a revision of its own, also if it changes
+     * nothing. All steps share one record, so they become durable and visible together. The last step is not ended, and
+     * has the revision that the writer gets. The batch must not be {@linkplain #writeInParts written in parts}.
+     *
+     * @param mutations how many mutations of the batch precede the next step
+     */
+    public void endStep(int mutations) {
+        if (!rows.isEmpty()) {
+            others.addAll(rows.values());
+            rows.clear();
+        }
+        if (2 * endedSteps == stepEnds.length) {
+            stepEnds = Arrays.copyOf(stepEnds, 4 * endedSteps + 32);
+        }
+        stepEnds[2 * endedSteps] = mutations;
+        stepEnds[2 * endedSteps++ + 1] = others.size();
+    }
+
+    /** Returns whether a batch has a change, a message or an event, and not only steps. */
+    public static boolean hasChanges(WriteBatch batch) {
+        CollectionChanges changes = batch.collections();
+        return batch.size() > 0 || (changes != null && changes.size() + changes.uncounted > 0);
     }
 
     /** Says that the write has all its keyspace events, so that readers derive none from its deletes. */
@@ -278,6 +317,10 @@ public final class CollectionChanges {
             for (Frame row : changes.rows.values()) {
                 largest = Math.max(largest, row.value().length);
             }
+            for (Frame frame : changes.others) {
+                boolean isRow = frame.kind() == FrameKind.PUT && frame.keyspace() == Frames.ROWS;
+                largest = Math.max(largest, isRow ? frame.value().length : 0);
+            }
         }
         return largest;
     }
@@ -317,11 +360,11 @@ public final class CollectionChanges {
 
     /** The number of changes of rows, and of messages. */
     int size() {
-        return rows.size() + others.size() - events;
+        return rows.size() + others.size() - uncounted;
     }
 
     boolean isEmpty() {
-        return size() + events == 0;
+        return size() + uncounted + endedSteps == 0;
     }
 
     boolean listsEvents() {
@@ -349,20 +392,36 @@ public final class CollectionChanges {
                 || others.stream().anyMatch(frame -> FrameKind.addsData(frame.kind(), frame.keyspace()));
     }
 
-    /** Adds the frames of rows and messages to a client write. */
-    void addTo(FrameEncoder frames) {
-        for (Frame frame : others) {
-            frames.add(frame.kind(), frames.frames() == 0, frame.keyspace(), frame.key(), frame.value());
+    int steps() {
+        return endedSteps + 1;
+    }
+
+    /** Returns the number of mutations up to the end of a step. */
+    int mutationsThrough(int step) {
+        return step < endedSteps ? stepEnds[2 * step] : batch.size();
+    }
+
+    /** Adds the frames of a step's rows and messages to its client write. */
+    void addTo(FrameEncoder frames, int step) {
+        int end = step < endedSteps ? stepEnds[2 * step + 1] : others.size();
+        for (int i = step == 0 ? 0 : stepEnds[2 * step - 1]; i < end; i++) {
+            addTo(frames, others.get(i));
         }
-        for (Frame frame : rows.values()) {
-            if (frame instanceof Copy copy) {
-                frames.put(frames.frames() == 0, copy.keyspace, copy.key, copy.value, 0, 0, copy.origin);
-            } else {
-                frames.add(frame.kind(), frames.frames() == 0, frame.keyspace(), frame.key(), frame.value());
+        if (step == endedSteps) {
+            for (Frame frame : rows.values()) {
+                addTo(frames, frame);
             }
         }
         if (shrinks) {
             frames.markShrinking();
+        }
+    }
+
+    private static void addTo(FrameEncoder frames, Frame frame) {
+        if (frame instanceof Copy copy) {
+            frames.put(frames.beginsWrite(), copy.keyspace, copy.key, copy.value, 0, 0, copy.origin);
+        } else {
+            frames.add(frame.kind(), frames.beginsWrite(), frame.keyspace(), frame.key(), frame.value());
         }
     }
 }

@@ -206,7 +206,7 @@ public final class StoreWriter {
         } catch (IOException e) {
             throw StoreFailures.writing(e);
         }
-        return write.revision();
+        return write.lastRevision();
     }
 
     private void submit(WriteBatch batch, GroupCommit.Write write, WriteCallback callback) {
@@ -226,18 +226,20 @@ public final class StoreWriter {
     }
 
     private void committed(List<GroupCommit.Write> writes) throws IOException {
+        int clientWrites = 0;
         long bytes = 0;
         long mutations = 0;
         long submitted = 0;
         for (GroupCommit.Write write : writes) {
             FrameEncoder frames = write.frames();
+            clientWrites += Math.max(1, frames.writes());
             mutations += frames.frames();
             submitted += write.submitted() ? frames.sizeBytes() : 0;
             bytes += frames.sizeBytes() - (long) frames.frames() * Frames.HEADER_BYTES;
         }
         state.apply(writes);
         state.publish();
-        counters.committed(writes.size(), mutations, bytes);
+        counters.committed(clientWrites, mutations, bytes);
         if (submitted > 0) {
             state.pace(submitted); // Blocking writers have waited before their write; these wait for their answers.
         }

@@ -256,11 +256,13 @@ public final class InspectCommand implements Callable<Integer> {
                 case FrameKind.REVISION -> "revision";
                 case FrameKind.COMMIT_REVISION -> "finish";
                 case FrameKind.SPLIT -> "split";
+                case FrameKind.STEP -> "step";
                 default -> "kind " + Byte.toUnsignedInt(frame.kind());
             };
             String what = switch (frame.kind()) {
                 case FrameKind.RANGE_DELETE -> range(IndexKey.of(frame.keyspace(), frame.key()), end(frame));
                 case FrameKind.PART -> WriteParts.numberOf(frame.payload()) + " of a large write";
+                case FrameKind.STEP -> "of a pipeline, without a change";
                 case FrameKind.COMMIT -> "of " + WriteParts.committedBy(frame.payload()) + " parts";
                 case FrameKind.REVISION -> "at least " + RevisionFrame.leastRevision(frame) + ", " + settled(frame);
                 case FrameKind.COMMIT_REVISION -> "of the commit with revision " + CommitRevision.namedBy(frame, 0);

@@ -510,13 +510,19 @@ public final class KeyRows implements Rows {
         return outer().finish();
     }
 
-    /** Adds the changed rows to a write. Returns them, or null if there are none. */
+    /** Adds the changed rows of the current step to a write. Returns those of all steps, or null if there are none. */
     public @Nullable RowChanges addRowsTo(WriteBatch batch) {
-        RowChanges changes = outer == null ? null : outer.finish();
-        if (changes == null || changes.isEmpty()) {
+        if (outer == null) {
             return null;
         }
-        changes.addTo(CollectionChanges.of(batch));
-        return changes;
+        outer.finish().addTo(CollectionChanges.of(batch));
+        return outer.allChanges().isEmpty() ? null : outer.allChanges();
+    }
+
+    /** Called after {@link #addRowsTo} if a further step of the command follows. */
+    public void endStep() {
+        if (outer != null) {
+            outer.endStep();
+        }
     }
 }

@@ -21,6 +21,9 @@ final class OuterRows {
     /** The changes that are in no piece yet. */
     private RowChanges changes = new RowChanges();
 
+    /** Those of the {@link #changes} that follow the last {@link #endStep}; null before the first one. */
+    private @Nullable RowChanges step;
+
     /** The deleted ranges of the base while the changes go to a patch. Readers would see them, so no piece has them. */
     private @Nullable RowChanges trims;
 
@@ -66,9 +69,9 @@ final class OuterRows {
         source.scan(from, to, descending, visitor);
     }
 
-    /** Returns the new value of a row, unless it is in a piece or belongs to a patch; or null. */
+    /** Returns the new value of a row, unless it is in a piece or an earlier step, or belongs to a patch; or null. */
     byte @Nullable [] draft(byte[] suffix) {
-        return changes.value(generation.rowKey(suffix));
+        return unlogged().value(generation.rowKey(suffix));
     }
 
     RowSource source() {
@@ -109,6 +112,14 @@ final class OuterRows {
             over.set(changes, rowKey, value);
             return;
         }
+        set(changes, rowKey, value, existed, over);
+        if (step != null) {
+            set(step, rowKey, value, existed, over);
+        }
+    }
+
+    private static void set(
+            RowChanges changes, byte[] rowKey, byte @Nullable [] value, boolean existed, @Nullable Patch over) {
         if (value == null) {
             changes.delete(rowKey);
         } else {
@@ -123,6 +134,9 @@ final class OuterRows {
         if (counter != null) {
             counter.forget(generation.bound(from), generation.bound(to));
         }
+        if (step != null) {
+            step.deleteRange(from, to);
+        }
         if (below == null) {
             changes.discard(from, to);
             return;
@@ -131,6 +145,9 @@ final class OuterRows {
         (trims == null ? changes : trims).deleteRange(from, to);
         if (over != null) {
             changes.deleteRange(over.place(from), over.place(to));
+            if (step != null) {
+                step.deleteRange(over.place(from), over.place(to));
+            }
         }
     }
 
@@ -198,15 +215,32 @@ final class OuterRows {
         return changes.count();
     }
 
+    /** Returns the size of what {@link #finish} returns. */
     long sizeBytes() {
-        return changes.sizeBytes() + (trims == null ? 0 : trims.sizeBytes());
+        return unlogged().sizeBytes() + (trims == null ? 0 : trims.sizeBytes());
     }
 
-    /** Returns all changes that are in no piece. No change may follow. */
+    /** Returns the changes that are in no piece, and in no earlier step. Only {@link #endStep} may follow. */
     RowChanges finish() {
         if (trims != null) {
             changes.addDeletes(trims);
         }
+        return unlogged();
+    }
+
+    /** Returns the changes of all steps that are in no piece. */
+    RowChanges allChanges() {
         return changes;
+    }
+
+    /** Notes that the write has the changes so far. A command with steps has no pieces. */
+    void endStep() {
+        if (step == null || !step.isEmpty()) {
+            step = new RowChanges();
+        }
+    }
+
+    private RowChanges unlogged() {
+        return step == null ? changes : step;
     }
 }

@@ -1,16 +1,23 @@
 package dev.varve.commands.shards;
 
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.SpaceClaim;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.function.Consumer;
 
 /**
  * The changes of an attempt in one shard, as the frames that its log will get. Immutable.
+ *
+ * <p>If the command has steps, a <em>mark</em> begins each step of the slice, and says how many steps follow in the
+ * whole command. The home's slice has all steps, so they take the revisions that end with that of the decision. A
+ * participant has only the steps that change it, and finds their commit revisions by counting back from the decision.
  *
  * @param frames with plain checksums; may be empty
  * @param shrinks whether the whole write removes members of collections and adds none
@@ -29,11 +36,42 @@ public record Slice(byte[] frames, boolean shrinks) {
         return new Slice(bytes, shrinks);
     }
 
-    /** Adds the changes to a client write. */
-    public FrameEncoder addTo(FrameEncoder write) {
-        write.expect(frames.length);
-        forEach(ByteBuffer.wrap(frames), frame -> copy(frame, write));
-        return write;
+    /** Adds the mark of a step to the frames of a slice. */
+    public static void beginStep(FrameEncoder slice, long following) {
+        byte[] value = ByteBuffer.allocate(Long.BYTES)
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .putLong(following)
+                .array();
+        slice.add(FrameKind.STEP, slice.frames() == 0, Frames.SYSTEM, new byte[0], value);
+    }
+
+    /** Adds the changes to the record of a decision, which then has a client write for each step. */
+    public FrameEncoder addTo(FrameEncoder record) {
+        record.expect(frames.length);
+        forEach(ByteBuffer.wrap(frames), frame -> {
+            if (frame.kind() != FrameKind.STEP) {
+                copy(frame, record);
+            } else if (frame.offset() > 0) {
+                record.nextWrite();
+            }
+        });
+        return record.frames() == 0 ? record : record.fillWrite();
+    }
+
+    /** Adds the changes to the record of a finish, with their commit revisions. */
+    public FrameEncoder addToFinish(FrameEncoder record, long decision) {
+        record.expect(frames.length);
+        forEach(ByteBuffer.wrap(frames), frame -> {
+            if (frame.kind() == FrameKind.STEP) {
+                if (frame.offset() > 0) {
+                    record.nextWrite();
+                }
+                CommitRevision.add(record, decision - frame.payload().getLong(frame.valueOffset()));
+            } else {
+                copy(frame, frame.offset() == 0 ? CommitRevision.add(record, decision) : record);
+            }
+        });
+        return frames.length == 0 ? CommitRevision.add(record, decision) : record;
     }
 
     /** Returns how much of the reserve for deletes the changes may use. */
@@ -62,7 +100,7 @@ public record Slice(byte[] frames, boolean shrinks) {
 
     /** Adds the current frame of a cursor to a client write. */
     public static void copy(FrameCursor frame, FrameEncoder write) {
-        boolean first = write.frames() == 0;
+        boolean first = write.beginsWrite();
         if (frame.kind() == FrameKind.PUT) {
             write.put(first, frame);
         } else {

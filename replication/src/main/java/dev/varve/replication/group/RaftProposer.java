@@ -167,6 +167,9 @@ public final class RaftProposer implements Proposer {
         private final WriteCallback callback;
         private final int logBytes;
 
+        /** The number of its client writes. Its callback gets the revision of the last one. */
+        private final int revisions;
+
         /** The frames of the write, or of its commit. */
         private ByteBuffer frames;
 
@@ -181,7 +184,13 @@ public final class RaftProposer implements Proposer {
         /** Whether this is a raise to a floor. */
         private boolean stopsAtFloor;
 
-        Write(ByteBuffer frames, @Nullable WriteParts parts, WriteCallback callback) {
+        /** Creates a write without frames. */
+        Write(WriteCallback callback) {
+            this(ByteBuffer.allocate(0), null, 0, callback);
+        }
+
+        Write(ByteBuffer frames, @Nullable WriteParts parts, int revisions, WriteCallback callback) {
+            this.revisions = revisions;
             this.frames = frames;
             this.parts = parts;
             this.callback = callback;
@@ -246,7 +255,7 @@ public final class RaftProposer implements Proposer {
             rows.addTo(frames);
         }
         WriteParts parts = frames.parts();
-        Write write = new Write((parts == null ? frames : parts.commit()).payload(), parts, callback);
+        Write write = new Write((parts == null ? frames : parts.commit()).payload(), parts, frames.writes(), callback);
         return () -> {
             // Checked only now: a repetition that was answered before gets its answer even if there is no space.
             try {
@@ -291,7 +300,7 @@ public final class RaftProposer implements Proposer {
     public PreparedWrite raise(long newFloor, WriteCallback callback) {
         return () -> {
             exceed(newFloor);
-            Write raise = new Write(ByteBuffer.allocate(0), null, callback);
+            Write raise = new Write(callback);
             raise.stopsAtFloor = newFloor > 0;
             submit(raise);
         };
@@ -416,7 +425,7 @@ public final class RaftProposer implements Proposer {
             admission.ended(writes.stream().mapToLong(Write::logBytes).sum());
             long revision = firstRevision - 1;
             for (int i = 0; i < writes.size(); i++) {
-                revision += writes.get(i).isRaise() ? 0 : 1;
+                revision += writes.get(i).revisions;
                 writes.get(i).callback().completed(failure == null ? revision : -1, failure);
             }
         }
@@ -481,7 +490,7 @@ public final class RaftProposer implements Proposer {
                 closed = new StoreException(Kind.NO_LEADER, "this node is giving up leadership; nothing was written");
             }
             reopens = false;
-            gathered.add(new Write(ByteBuffer.allocate(0), null, (revision, failure) -> told.run()));
+            gathered.add(new Write((revision, failure) -> told.run()));
             giveUpGathered(closed);
             if (reporting) {
                 return;

@@ -15,6 +15,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -107,11 +108,15 @@ public final class CommandCodec {
         if (transaction) {
             OperationCodec.writeWishes(out, command);
         }
-        if (sender.tenant().connection() != 0 || forwarded.floor() != 0) {
+        BitSet steps = command.steps();
+        if (sender.tenant().connection() != 0 || forwarded.floor() != 0 || steps != null) {
             out.i64(sender.tenant().connection());
         }
-        if (forwarded.floor() != 0) {
+        if (forwarded.floor() != 0 || steps != null) {
             out.i64(forwarded.floor());
+        }
+        if (steps != null) {
+            out.shortBytes(steps.toByteArray());
         }
         return out;
     }
@@ -175,6 +180,9 @@ public final class CommandCodec {
                     new Sender(sender.user(), sender.usersRevision(), sender.secretId(), Tenant.connection(connection));
         }
         long floor = in.hasMore() ? revision(in) : 0;
+        if (in.hasMore()) {
+            write.inSteps(BitSet.valueOf(in.shortBytes()));
+        }
         Command sent = write.command(sender);
         // A node of 0.6.0 repeats an operation that deletes all keys as a plain change of the transaction.
         WriteBatch changes = transaction == null ? sent.changes() : new WriteBatch();
@@ -188,7 +196,9 @@ public final class CommandCodec {
                         sent.resultBytesMax(),
                         request,
                         sender,
-                        null),
+                        null,
+                        null,
+                        sent.steps()),
                 floor);
     }
 

@@ -241,16 +241,14 @@ final class TrackingClient implements Tracking.Cache {
         return options.mode() == TrackingOptions.Mode.BCAST ? operation.changedKeys() : List.of();
     }
 
-    /** Called when commands have changed something, before their replies. */
-    void wrote(List<PipedCommand> commands, long revision) {
-        for (PipedCommand command : commands) {
-            // A blocking command has not passed through runs().
-            List<Operation> operations = command.isTracked ? command.direct.operations() : List.of();
-            for (Operation operation : operations) {
-                for (byte[] key : knownChanges(operation)) {
-                    if (own.add(Own.of(key, revision)) && own.size() > OWN_MAX) {
-                        own.removeFirst();
-                    }
+    /** Called with the revision of a command whose pipeline has changed something, before the replies. */
+    void wrote(PipedCommand command, long revision) {
+        // A blocking command has not passed through runs().
+        List<Operation> operations = command.isTracked ? command.direct.operations() : List.of();
+        for (Operation operation : operations) {
+            for (byte[] key : knownChanges(operation)) {
+                if (own.add(Own.of(key, revision)) && own.size() > OWN_MAX) {
+                    own.removeFirst();
                 }
             }
         }

@@ -17,6 +17,7 @@ import dev.varve.service.SizeLimits;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import dev.varve.storage.KeyRange;
+import java.util.BitSet;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -27,7 +28,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A pipeline that is one write. The memory for its replies must be there before the write is made, but only the leader
+ * A pipeline that is one write, with a {@linkplain dev.varve.commands.Command#steps step} for each command that may
+ * change something. The memory for its replies must be there before the write is made, but only the leader
  * knows their size. So it is first submitted with a small limit. If the replies are larger, the leader changes nothing
  * and reports their size, and the pipeline is submitted again when it has the memory.
  *
@@ -46,6 +48,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     private int replyBytesMax = freeBytes();
     private int operations;
     private boolean plain;
+    private boolean hasSteps;
     private boolean inFlight;
 
     /** The key by which the write has found its shard; null until it is submitted. */
@@ -102,6 +105,11 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
             }
             write = operations();
         }
+        BitSet steps = steps();
+        hasSteps = steps != null;
+        if (steps != null) {
+            write.inSteps(steps);
+        }
         for (Map.Entry<byte[], Long> key : first.watched.entrySet()) {
             write = key.getValue() == 0 ? write.ifAbsent(key.getKey()) : write.ifRevision(key.getKey(), key.getValue());
         }
@@ -112,6 +120,21 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
                 .server()
                 .keys()
                 .write(first.caller, write, new WriteTerms(null, null, deadlineNanos - MARGIN_NANOS), this);
+    }
+
+    /** Returns where the writing commands after the first one begin; null if there are none, or below level 10. */
+    private @Nullable BitSet steps() {
+        if (!isShared() || !connection.server().keys().takesSteps()) {
+            return null;
+        }
+        BitSet starts = new BitSet(operations);
+        for (int i = 0, at = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
+            starts.set(at, !command.onlyReads);
+            at += command.submitted.operations().size();
+        }
+        starts.clear(starts.nextSetBit(0));
+        return starts.isEmpty() ? null : starts;
     }
 
     /** Returns whether a transaction or {@code MSET} exceeds a batch. Only as calls can it be logged in parts. */
@@ -310,8 +333,10 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         if (revision > 0 && home != null) {
             connection.plans().wrote(home, revision);
             TrackingClient tracking = connection.tracking();
-            if (tracking != null) {
-                tracking.wrote(commands, revision);
+            long own = revision;
+            for (int i = commands.size() - 1; tracking != null && i >= 0; i--) {
+                tracking.wrote(commands.get(i), own);
+                own -= hasSteps && !commands.get(i).onlyReads ? 1 : 0;
             }
         }
         List<Result> found = results;

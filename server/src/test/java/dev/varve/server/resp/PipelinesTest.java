@@ -67,9 +67,9 @@ class PipelinesTest {
     // ---- Pipelines ----
 
     @Test
-    void readsWritesAndTransactionsAreOneWriteInTheirOrder() throws Exception {
+    void readsWritesAndTransactionsAreOneRecordInTheirOrder() throws Exception {
         start(options -> options);
-        long before = server.store().revision();
+        long before = server.store().state().log().lastIndex();
 
         assertThat(together("GET a", "SET a x", "INCR a", "PING", "MULTI", "APPEND a y", "EXEC", "GETDEL a", "INCR b"))
                 .containsExactly(
@@ -82,7 +82,7 @@ class PipelinesTest {
                         "*1 :2",
                         "$2 xy",
                         ":1");
-        assertThat(server.store().revision()).isEqualTo(before + 1);
+        assertThat(server.store().state().log().lastIndex()).isEqualTo(before + 1);
     }
 
     @Test

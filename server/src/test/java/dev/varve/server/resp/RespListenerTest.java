@@ -117,7 +117,8 @@ class RespListenerTest {
     }
 
     @Test
-    void commandsThatArriveTogetherAreOneWrite() throws Exception {
+    void commandsThatArriveTogetherAreOneRecord() throws Exception {
+        long records = server.store().state().log().lastIndex();
         client.sendAll(List.of(
                 List.of("SET", "a", "1"),
                 List.of("SET", "b", "2"),
@@ -132,7 +133,8 @@ class RespListenerTest {
         assertThat(client.reply()).startsWith("-ERR ");
         assertThat(List.of(client.reply(), client.reply(), client.reply(), client.reply()))
                 .containsExactly("+OK", ":4", "+OK", "$1 4");
-        assertThat(revision("b")).isEqualTo(revision("c")).isEqualTo(revision("d"));
+        assertThat(List.of(revision("b"), revision("c"), revision("d"))).doesNotHaveDuplicates();
+        assertThat(server.store().state().log().lastIndex()).isEqualTo(records + 1);
     }
 
     @Test

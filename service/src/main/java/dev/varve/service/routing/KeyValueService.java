@@ -36,6 +36,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -78,6 +79,11 @@ public final class KeyValueService {
     /** The incarnation of the store, the first part of its {@linkplain RevisionToken revisions}. */
     public long incarnation() {
         return served.replica().store().incarnation();
+    }
+
+    /** Returns whether a write may have {@linkplain Write#inSteps steps}. Nodes of 0.6.0 would ignore them. */
+    public boolean takesSteps() {
+        return served.replica().level() >= ClusterLevel.VERSION_0_7;
     }
 
     /** The revision that a token stands for; 0, which no key has, if another incarnation of the store counted it. */

@@ -88,7 +88,8 @@ public final class ClusterLevel {
 
     /** The level that a version must be able to read to apply the current frame of a cursor. */
     public static int neededBy(FrameCursor frame) {
-        if (frame.keyspace() == Frames.SCOPED_CHANNELS && frame.kind() == FrameKind.MESSAGE) {
+        if (frame.kind() == FrameKind.STEP
+                || (frame.keyspace() == Frames.SCOPED_CHANNELS && frame.kind() == FrameKind.MESSAGE)) {
             return VERSION_0_7;
         }
         if (frame.hasOrigin()) {

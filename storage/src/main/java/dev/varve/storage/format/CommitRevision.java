@@ -21,7 +21,7 @@ public final class CommitRevision {
                 .order(ByteOrder.LITTLE_ENDIAN)
                 .putLong(revision)
                 .array();
-        return frames.add(FrameKind.COMMIT_REVISION, frames.frames() == 0, Frames.SYSTEM, new byte[0], value);
+        return frames.add(FrameKind.COMMIT_REVISION, frames.beginsWrite(), Frames.SYSTEM, new byte[0], value);
     }
 
     /** Returns the revision that the current frame of a cursor names, or {@code otherwise} if it is of another kind. */

@@ -28,6 +28,10 @@ public final class FrameEncoder {
     private int[] offsets = new int[1];
     private int frames;
     private int writes;
+
+    /** The number of frames before the current client write. */
+    private int writeStart;
+
     private boolean addsData;
     private boolean shrinks;
 
@@ -70,7 +74,7 @@ public final class FrameEncoder {
 
     /** Adds the delete of a user's key. If the write lists its keyspace events, readers derive none from it. */
     public FrameEncoder delete(byte[] key, long deadlineMicros, boolean listsEvents) {
-        return add(FrameKind.DELETE, frames == 0, Frames.USER, key, listsEvents ? LISTED : NOTHING, deadlineMicros);
+        return add(FrameKind.DELETE, beginsWrite(), Frames.USER, key, listsEvents ? LISTED : NOTHING, deadlineMicros);
     }
 
     /** Adds a put whose value may start with attributes: see {@link #add(byte, boolean, int, byte[], byte[], long)}. */
@@ -159,6 +163,21 @@ public final class FrameEncoder {
         bytes.put(key).put(value, valueFrom, valueLength);
         bytes.putInt(at, Checksum.of(bytes, at + 4, length - 4));
         return this;
+    }
+
+    /** Returns whether the next frame is the first one of the current client write. */
+    public boolean beginsWrite() {
+        return frames == writeStart;
+    }
+
+    /** Lets the current client write take a revision even if it has no change. */
+    public FrameEncoder fillWrite() {
+        return beginsWrite() ? add(FrameKind.STEP, true, Frames.SYSTEM, NOTHING, NOTHING) : this;
+    }
+
+    /** {@linkplain #fillWrite Fills} the current client write, and begins another one in the same record. */
+    public void nextWrite() {
+        writeStart = fillWrite().frames;
     }
 
     /** Returns a copy of the frames of one record that begins with a revision frame. */

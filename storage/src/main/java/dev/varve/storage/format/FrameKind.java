@@ -42,6 +42,9 @@ public final class FrameKind {
     /** A published message. The key is the channel, the value the message. The index skips it. */
     public static final byte MESSAGE = 0x07;
 
+    /** Stands for a client write that changes nothing. In a slice it begins a write: {@code docs/formats/shards.md}. */
+    public static final byte STEP = 0x08;
+
     private FrameKind() {}
 
     /** True if this version does not know the kind and must not skip it. */

@@ -167,9 +167,14 @@ public final class GroupCommit implements AutoCloseable {
             return index;
         }
 
-        /** Returns the revision. */
+        /** Returns the first revision of the record. */
         public long revision() {
             return revision;
+        }
+
+        /** Returns its last revision, which is higher if the record has several client writes. */
+        public long lastRevision() {
+            return revision + Math.max(0, lastRecord.writes() - 1);
         }
 
         /** Returns the cluster time at which the write was logged. */
@@ -430,7 +435,7 @@ public final class GroupCommit implements AutoCloseable {
         for (Group next = group; next != null; next = unreported.peek()) {
             for (Write write : next.writes) {
                 if (write.completion != null) {
-                    report(write.completion, write.revision, next.done.join());
+                    report(write.completion, write.lastRevision(), next.done.join());
                 }
             }
             unreported.remove();

@@ -206,7 +206,7 @@ public final class Log implements Closeable {
         if (record.frames() > frames) { // Otherwise the time may have jumped since this write got its own.
             clock.jumpLogged();
         }
-        write.placed(position, index, stamped ? Math.max(revision, last) : revision, time);
+        write.placed(position, index, Math.max(revision, last + 1 - Math.max(1, record.writes())), time);
     }
 
     /** Records an appended entry. If that fails, so does the log: the next entry would get the same index. */
