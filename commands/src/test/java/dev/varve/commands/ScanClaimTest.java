@@ -158,11 +158,11 @@ final class ScanClaimTest {
     void aWriteWaitsForOneOfManyScans() {
         List<Answer> scans = IntStream.range(0, 300)
                 .mapToObj(i -> script(
-                        "seat" + i,
+                        "buyer" + i,
                         view -> view.put(
                                 bytes("seat" + i), bytes("" + scan(view, "seat").size()), 0)))
                 .toList();
-        Answer put = submit(Commands.put(bytes("seat299"), ONE));
+        Answer put = submit(Commands.put(bytes("seats"), ONE));
         settle();
 
         assertThat(put.committed).isEqualTo(2);

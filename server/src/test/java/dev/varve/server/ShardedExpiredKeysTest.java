@@ -36,7 +36,7 @@ class ShardedExpiredKeysTest {
     private static final List<String> IN_WRITE_OF_THE_SHARD =
             List.of("EVAL", "redis.call('SET', KEYS[1], 'v') return redis.call('SCAN', ARGV[1])", "1", "z");
 
-    private static final List<List<String>> SCANS = List.of(PLAIN, IN_READ, IN_WRITE, IN_WRITE_OF_THE_SHARD);
+    private static final List<List<String>> SCANS = List.of(PLAIN, IN_READ, IN_WRITE_OF_THE_SHARD);
 
     private static ShardedCluster cluster(Path directory, int nodes, int level) throws IOException {
         return new ShardedCluster(
@@ -68,6 +68,10 @@ class ShardedExpiredKeysTest {
 
             assertPages(cluster, cluster.leader(shard), PAUSES + 1);
             assertPages(cluster, cluster.without(shard), PAUSES + 1);
+            try (RedisSocket redis = cluster.redis("a")) { // The lock of another home deletes the expired keys.
+                assertThat(pages(redis, IN_WRITE).stream().flatMap(List::stream))
+                        .containsExactly("a", "n", "z");
+            }
         }
     }
 

@@ -483,6 +483,52 @@ class ShardedReadsTest {
         });
     }
 
+    @Test
+    void listingsAndCountsShowOneMomentWhileAKeyMovesBetweenShards() throws Exception {
+        redis("a", "FLUSHALL");
+        redis("a", "SET", "a/", "token");
+        List<String> places = List.of("a/", "z/", "g/");
+        AtomicInteger moves = new AtomicInteger();
+        Callable<?> mover = () -> {
+            int n = moves.get();
+            return redis("a", "RENAME", places.get(n % 3), places.get((n + 1) % 3))
+                            .equals("+OK")
+                    ? moves.incrementAndGet()
+                    : n;
+        };
+        String count = "return #redis.call('keys', '*') .. ' ' .. redis.call('dbsize')";
+        whileRunning(List.of(mover), () -> {
+            for (int round = 0; round < 5 || moves.get() < 50; round++) {
+                for (String node : cluster.nodes()) {
+                    assertThat(redis(node, "KEYS", "*")).startsWith("*1 ");
+                    assertThat(redis(node, "SCAN", "0")).startsWith("*2 $1 0 *1 ");
+                    assertThat(redis(node, "DBSIZE")).isEqualTo(":1");
+                    assertThat(redis(node, "INFO", "keyspace")).contains("db0:keys=1,");
+                    assertThat(all("\"([azg]/)\"", get(node, "/v1/keys?delimiter=/")))
+                            .hasSize(1);
+                    assertThat(redis(node, "EVAL_RO", count, "0")).isEqualTo("$3 1 1");
+                    assertThat(redis(node, "EVAL", count, "0")).isEqualTo("$3 1 1");
+                }
+            }
+            return null;
+        });
+    }
+
+    @Test
+    void aShardWithManyKeysIsCountedExactly() throws IOException {
+        for (int part = 0; part < 13; part++) {
+            String script = "for i = 1, 10000 do redis.call('set', KEYS[1] .. ARGV[1] .. ':' .. i, i % 97) end";
+            assertThat(redis("a", "EVAL", script, "1", "r", "" + part)).doesNotStartWith("-");
+        }
+        for (String node : cluster.nodes()) {
+            assertThat(redis(node, "DBSIZE")).isEqualTo(":" + (130_000 + KEYS.size()));
+        }
+        redis("a", "DEL", "r5:5");
+        for (String node : cluster.nodes()) {
+            assertThat(redis(node, "DBSIZE")).isEqualTo(":" + (130_000 - 1 + KEYS.size()));
+        }
+    }
+
     private static int sum(List<String> numbers) {
         return numbers.stream().mapToInt(Integer::parseInt).sum();
     }
@@ -632,7 +678,9 @@ class ShardedReadsTest {
         AttemptId attempt = prepare("b");
         try {
             assertThat(readsOfPrepared()).allMatch(answer -> answer.contains("write across shards"));
-            assertThat(redis("a", "MGET", "b", "z")).contains("write across shards");
+            for (String command : List.of("MGET b z", "KEYS *", "DBSIZE")) {
+                assertThat(redis("a", command.split(" "))).contains("write across shards");
+            }
             assertThat(redis("a", "GET", "a")).isEqualTo("$1 a");
             assertThat(get("a", "/v1/key?key=b&consistency=stale").status()).isEqualTo(404);
 
@@ -758,10 +806,10 @@ class ShardedReadsTest {
         int shard = cluster.shardOf("b");
         List<Callable<String>> reads = new ArrayList<>();
         for (String node : List.of(cluster.nodesOf(shard).getFirst(), cluster.without(shard))) {
-            for (String command : List.of("GET b", "MGET a b", "SCARD b", "KEYS *", "DBSIZE")) {
+            for (String command : List.of("GET b", "MGET a b", "SCARD b", "KEYS b*")) {
                 reads.add(() -> redis(node, command.split(" ")));
             }
-            for (String path : List.of("key?key=b", "items?key=b", "keys?prefix=b", "keys?delimiter=/")) {
+            for (String path : List.of("key?key=b", "items?key=b", "keys?prefix=b", "keys?prefix=b&delimiter=/")) {
                 reads.add(() -> get(node, "/v1/" + path).text());
             }
         }
@@ -844,6 +892,7 @@ class ShardedReadsTest {
             redis("a", "MSET", "a", "old", "c", "other", "z", large);
             redis("a", "HSET", "b", "field", large);
             String seen = readUnderLocks(node, List.of("a", "b", "d", "z"), view -> {
+                var _ = keysIn(view, ""); // The read starts again to lock this range.
                 for (String write : List.of("DEL a b", "MSET d new z new")) {
                     assertThat(unchecked(() -> redis("b", write.split(" ")))).doesNotStartWith("-");
                 }

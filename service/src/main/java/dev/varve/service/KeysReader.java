@@ -13,12 +13,20 @@ public interface KeysReader extends ReadRequest {
     List<KeyRange> ranges();
 
     /**
-     * Receives the next key. Keys come in order, as of one revision for each right of the caller.
+     * Receives the next key. Keys come in order, as of one moment.
      *
      * @param type reads the type of the key; valid only during the call
      * @return false if the reader does not take this key, and wants no more
      */
     boolean key(byte[] key, Supplier<KeyType> type);
+
+    /** Forgets all keys, because the read starts again with a later moment. */
+    void restart();
+
+    /** Returns whether the reader usually takes all keys of its ranges, and not only a page. */
+    default boolean takesAll() {
+        return false;
+    }
 
     /** Returns whether to go on after a {@linkplain StoredCursor#pausing pause} at this absent key. */
     default boolean pause(byte[] key) {

@@ -153,9 +153,19 @@ final class ScanCommands {
                     return replying(out -> array(out, found));
                 }
                 long needed = Math.min(bytesMax, bytes + bytes / 8); // Keys may be added meanwhile.
+                restart();
+                return () -> readWith(needed);
+            }
+
+            @Override
+            public void restart() {
                 found.clear();
                 bytes = 0;
-                return () -> readWith(needed);
+            }
+
+            @Override
+            public boolean takesAll() {
+                return true;
             }
         }.start();
     }
@@ -191,7 +201,15 @@ final class ScanCommands {
                             Math.min(SCAN_BYTES_MAX, connection.server().shareBytes())));
             this.caller = connection.login().caller();
             this.search = search;
-            this.left = (int) Math.min(search.count(), COUNT_MAX);
+            restart();
+        }
+
+        @Override
+        public void restart() {
+            found.clear();
+            left = (int) Math.min(search.count(), COUNT_MAX);
+            bytes = 0;
+            last = null;
         }
 
         @Override
@@ -239,7 +257,7 @@ final class ScanCommands {
     private static final class Draw extends KeysReply {
 
         private final RandomGenerator random;
-        private final RandomKey key;
+        private RandomKey key;
         private KeyRange stretch = KeyRange.all();
 
         Draw(RespConnection connection, Request request) {
@@ -263,6 +281,11 @@ final class ScanCommands {
         @Override
         public List<KeyRange> ranges() {
             return RandomKey.within(stretch, super.ranges());
+        }
+
+        @Override
+        public void restart() {
+            key = new RandomKey(random);
         }
 
         @Override

@@ -6,9 +6,6 @@ import dev.varve.storage.StoredKeys;
 /** A number of keys that is notified of writes, and then counts again as little as it can. Not thread-safe. */
 interface Count extends AutoCloseable {
 
-    /** So many keys are counted exactly. */
-    int EXACT_KEYS_MAX = 100_000;
-
     /** The entries that one step reads. */
     int STEP_ENTRIES = 512;
 
@@ -39,6 +36,14 @@ interface Count extends AutoCloseable {
 
     /** Returns where the counted keys lie. */
     KeySpread spread();
+
+    /** Returns the memory that grows with the keys. */
+    default long sizeBytes() {
+        return 0;
+    }
+
+    /** Limits that memory, from now on. */
+    default void limitTo(long bytesMax) {}
 
     /** Ends the reads that have begun. */
     @Override

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Counts keys in stretches of a few hundred. It reads only those stretches again in which a key has changed or a
- * deadline has passed. It gives up when it has more than {@link #EXACT_KEYS_MAX} keys.
+ * deadline has passed. When the stretches need too much memory, it joins neighbours, for which it reads nothing.
  */
 final class ExactCount implements Count {
 
@@ -27,8 +27,8 @@ final class ExactCount implements Count {
     /** The memory of a stretch besides its first key. */
     private static final int STRETCH_BYTES = 96;
 
-    /** Deletes leave small stretches behind. At this size all keys are counted again, which takes at most 90 KiB. */
-    private static final int BYTES_MAX = 128 << 10;
+    /** So many stretches may remain, however long their keys are. */
+    private static final int STRETCHES_MIN = 3;
 
     private static final byte[] FIRST = {};
 
@@ -42,11 +42,22 @@ final class ExactCount implements Count {
 
     private final List<KeyRange> ranges;
 
+    /** The count gives up beyond this number. */
+    private final long keysMax;
+
     /** By their start. One of them starts at {@link #FIRST}. */
     private final NavigableMap<byte[], Stretch> stretches = new TreeMap<>(Arrays::compareUnsigned);
 
     /** The keys of the stretches that are not stale. */
     private long keys;
+
+    /** The memory of the stretches, and its limit. */
+    private long bytes;
+
+    private long bytesMax = Tally.SMALL_BYTES;
+
+    /** A stretch is full with so many keys. */
+    private long stretchKeys = STRETCH_KEYS;
 
     private @Nullable StoredKeys stored;
     private long nowMicros;
@@ -60,7 +71,8 @@ final class ExactCount implements Count {
     private @Nullable StoredCursor cursor;
     private Stretch open = new Stretch();
 
-    ExactCount(List<KeyRange> ranges) {
+    ExactCount(List<KeyRange> ranges, long keysMax) {
+        this.keysMax = keysMax;
         this.ranges = ranges;
         changedAll();
     }
@@ -81,11 +93,21 @@ final class ExactCount implements Count {
 
     @Override
     public void changedAll() {
-        Stretch all = new Stretch();
-        all.isStale = true;
         stretches.clear();
-        stretches.put(FIRST, all);
         keys = 0;
+        bytes = 0;
+        startAt(FIRST).isStale = true;
+    }
+
+    private Stretch startAt(byte[] key) {
+        Stretch added = new Stretch();
+        stretches.put(key, added);
+        bytes += bytesOf(key);
+        return added;
+    }
+
+    private static long bytesOf(byte[] start) {
+        return (long) STRETCH_BYTES + start.length;
     }
 
     private void markStale(Stretch stretch) {
@@ -103,15 +125,11 @@ final class ExactCount implements Count {
         stored = now;
         nowMicros = micros;
         position = FIRST;
-        long bytes = 0;
-        for (Map.Entry<byte[], Stretch> entry : stretches.entrySet()) {
-            bytes += STRETCH_BYTES + entry.getKey().length;
-            if (entry.getValue().earliestMicros <= micros) {
-                markStale(entry.getValue());
+        stretchKeys = bytes < bytesMax / 4 ? Math.max(STRETCH_KEYS, stretchKeys / 2) : stretchKeys;
+        for (Stretch stretch : stretches.values()) {
+            if (stretch.earliestMicros <= micros) {
+                markStale(stretch);
             }
-        }
-        if (bytes > BYTES_MAX) {
-            changedAll();
         }
     }
 
@@ -120,7 +138,7 @@ final class ExactCount implements Count {
         for (int i = 0; i < STEP_ENTRIES; i++) {
             if (cursor != null && cursor.next()) {
                 add(cursor);
-                if (keys > EXACT_KEYS_MAX) {
+                if (hasGivenUp()) {
                     return false;
                 }
                 continue;
@@ -135,6 +153,10 @@ final class ExactCount implements Count {
         return true;
     }
 
+    boolean hasGivenUp() {
+        return keys > keysMax;
+    }
+
     /** Removes the next stale stretches that adjoin, and prepares to read their keys. Returns false at the end. */
     private boolean openStale() {
         byte[] from = null;
@@ -144,6 +166,7 @@ final class ExactCount implements Count {
                 Map.Entry<byte[], Stretch> entry = all.next();
                 if (entry.getValue().isStale) {
                     from = from == null ? entry.getKey() : from;
+                    bytes -= bytesOf(entry.getKey());
                     all.remove();
                 } else if (from != null) {
                     to = entry.getKey();
@@ -154,8 +177,8 @@ final class ExactCount implements Count {
         if (from == null) {
             return false;
         }
-        stretches.computeIfAbsent(FIRST, _ -> new Stretch());
-        open = stretches.floorEntry(from).getValue(); // The stretch before them is filled up first.
+        Map.Entry<byte[], Stretch> before = stretches.floorEntry(from); // That stretch is filled up first.
+        open = before == null ? startAt(FIRST) : before.getValue();
         KeyRange stale = new KeyRange(from, to);
         parts = ranges.stream()
                 .filter(stale::overlaps)
@@ -165,9 +188,9 @@ final class ExactCount implements Count {
     }
 
     private void add(StoredCursor at) {
-        if (open.keys >= STRETCH_KEYS && open.keys >= 2 * at.key().length) { // Long keys get longer stretches.
-            open = new Stretch();
-            stretches.put(at.key(), open);
+        if (open.keys >= stretchKeys && open.keys >= 2 * at.key().length) { // Long keys get longer stretches.
+            open = startAt(at.key());
+            limitTo(bytesMax);
         }
         keys++;
         open.keys++;
@@ -175,6 +198,46 @@ final class ExactCount implements Count {
         open.expires += deadline == 0 ? 0 : 1;
         if (deadline > nowMicros) {
             open.earliestMicros = Math.min(open.earliestMicros, deadline);
+        }
+    }
+
+    @Override
+    public long sizeBytes() {
+        return bytes;
+    }
+
+    @Override
+    public void limitTo(long limit) {
+        bytesMax = limit;
+        if (bytes > limit) {
+            joinNeighbours(); // Deletes leave small stretches behind.
+            while (bytes > limit / 4 * 3 && stretches.size() > STRETCHES_MIN) {
+                stretchKeys *= 2;
+                joinNeighbours();
+            }
+        }
+    }
+
+    /** Joins the stretches that fit into one. The open one takes no later stretch, since unread keys lie between. */
+    @SuppressWarnings("ReferenceEquality") // A stretch is one object.
+    private void joinNeighbours() {
+        Stretch before = null;
+        for (var all = stretches.entrySet().iterator(); all.hasNext(); ) {
+            Map.Entry<byte[], Stretch> entry = all.next();
+            Stretch next = entry.getValue();
+            if (before == null || before == open || before.keys + next.keys > stretchKeys) {
+                before = next;
+                continue;
+            } else if (before.isStale || next.isStale) {
+                markStale(before);
+                markStale(next);
+            }
+            before.keys += next.keys;
+            before.expires += next.expires;
+            before.earliestMicros = Math.min(before.earliestMicros, next.earliestMicros);
+            open = next == open ? before : open;
+            bytes -= bytesOf(entry.getKey());
+            all.remove();
         }
     }
 
@@ -205,5 +268,6 @@ final class ExactCount implements Count {
     public void close() {
         closeCursor();
         stored = null;
+        open = new Stretch();
     }
 }

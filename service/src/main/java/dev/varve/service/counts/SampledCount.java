@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates a large number of keys from a {@link KeySample}, and keeps the estimate until its {@link Drift} is too
- * large. The sample skips nothing before it has {@link #EXACT_KEYS_MAX} keys.
+ * large. The sample skips nothing before it has {@link Tally#FEW_KEYS} keys.
  */
 final class SampledCount implements Count, KeySample.Visitor {
 
@@ -22,6 +22,9 @@ final class SampledCount implements Count, KeySample.Visitor {
 
     private final Store store;
     private final List<KeyRange> ranges;
+
+    /** An estimate up to this number is not kept, since an exact count replaces it. */
+    private final long keysMin;
 
     private long keys;
     private long expires;
@@ -40,7 +43,8 @@ final class SampledCount implements Count, KeySample.Visitor {
     private Iterator<KeyRange> parts = Collections.emptyIterator();
     private @Nullable KeySample sample;
 
-    SampledCount(Store store, List<KeyRange> ranges) {
+    SampledCount(Store store, List<KeyRange> ranges, long keysMin) {
+        this.keysMin = keysMin;
         this.store = store;
         this.ranges = ranges;
     }
@@ -73,7 +77,7 @@ final class SampledCount implements Count, KeySample.Visitor {
     private boolean holds() {
         return drift != null
                 && !drift.outdates(deadlines == null ? expires : keys, nowMicros)
-                && keys - drift.keysAtMost(nowMicros) > EXACT_KEYS_MAX;
+                && keys - drift.keysAtMost(nowMicros) > keysMin;
     }
 
     @Override
@@ -104,7 +108,7 @@ final class SampledCount implements Count, KeySample.Visitor {
                     .sample(range.start() == null ? new byte[0] : range.start(), range.end(), nowMicros, this);
             return true;
         }
-        if (deadlines == null && keys > EXACT_KEYS_MAX && 2 * expires < keys) {
+        if (deadlines == null && keys > keysMin && 2 * expires < keys) {
             deadlines = new DeadlineCount(store, ranges, requireNonNull(snapshot), nowMicros);
         }
         return deadlines != null && deadlines.step();
@@ -131,7 +135,7 @@ final class SampledCount implements Count, KeySample.Visitor {
 
     @Override
     public KeySample.@Nullable Gap gap() {
-        return keys <= EXACT_KEYS_MAX ? null : KeySample.Gap.ofKeys(keys / GAP_DIVISOR);
+        return keys <= Tally.FEW_KEYS ? null : KeySample.Gap.ofKeys(keys / GAP_DIVISOR);
     }
 
     @Override

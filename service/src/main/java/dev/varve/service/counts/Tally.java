@@ -22,6 +22,22 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Tally {
 
+    /** {@code DBSIZE} is exact up to this number. */
+    public static final long EXACT_KEYS = 10_000_000;
+
+    /** Up to this number, an exact count takes no longer than an estimate. */
+    public static final long FEW_KEYS = 100_000;
+
+    /** The memory that a tally may take unless it is {@linkplain #limitTo given more}. */
+    public static final long SMALL_BYTES = 128 << 10;
+
+    /**
+     * The state that an update counts. It must be closed, unless an update has begun with it.
+     *
+     * @param micros the latest deadline that has passed
+     */
+    public record Moment(long micros, Snapshot snapshot) {}
+
     /** Reading a change from the log takes about as long as counting so many keys. */
     private static final int KEYS_PER_CHANGE = 4;
 
@@ -34,10 +50,11 @@ public final class Tally {
     private final Store store;
     private final OverdueKeys overdue;
     private final List<KeyRange> ranges;
+    private final long exactKeys;
+    private long bytesMax = SMALL_BYTES;
     private final WriteVisitor writes = new Writes();
 
     private Count count;
-    private KeySpread spread = KeySpread.UNKNOWN;
 
     /** The count knows of all writes up to this revision. */
     private long revision;
@@ -47,30 +64,49 @@ public final class Tally {
 
     private long targetMicros;
 
+    /** How often the running update has replaced an estimate by an exact count. */
+    private int refinements;
+
     /** Null unless the update reads the log. */
     private @Nullable Changes log;
 
     private long changesLeft;
 
-    /** @param ranges in order, without overlaps */
-    public Tally(Store store, OverdueKeys overdue, List<KeyRange> ranges) {
+    /**
+     * @param ranges in order, without overlaps
+     * @param exactKeys results up to this number are exact, and of one moment. Larger ones may be estimates
+     */
+    public Tally(Store store, OverdueKeys overdue, List<KeyRange> ranges, long exactKeys) {
         this.store = store;
         this.overdue = overdue;
         this.ranges = ranges;
-        this.count = new ExactCount(ranges);
+        this.exactKeys = exactKeys;
+        this.count = exactUpTo(FEW_KEYS); // An estimate tells whether reading further is worthwhile.
+    }
+
+    /** Returns the highest estimate for which there may be no more than some keys. It is within 5 %. */
+    public static long estimateMax(long keys) {
+        return keys + keys * 6 / 100;
+    }
+
+    /** The count gives up only where no estimate leads back to it. */
+    private ExactCount exactUpTo(long keys) {
+        return new ExactCount(ranges, estimateMax(estimateMax(keys)));
+    }
+
+    /** Returns the present state. Any thread may call this. */
+    public Moment now() {
+        return new Moment(overdue.latestMicros(Consistency.STALE), overdue.snapshot(store, Consistency.STALE));
     }
 
     /**
-     * Takes one step of an update, and begins one if none is running. May wait for the disk.
+     * Takes one step of the update that has begun. May wait for the disk.
      *
-     * @return the keys as of the first step or later; null if the update needs another step
-     * @throws StoreException if the keys cannot be read. The next step begins a new update
+     * @return the keys at its moment; null if the update needs another step
+     * @throws StoreException if the keys cannot be read. That ends the update
      */
     public @Nullable KeyCount step() {
         try {
-            if (target == null) {
-                begin();
-            }
             if (log != null) {
                 readLog(log);
             } else if (!count.step()) {
@@ -83,21 +119,35 @@ public final class Tally {
         }
     }
 
-    /** Returns where the keys of the last result lie. */
+    /** Returns where the keys of the last result lie. Called between updates. */
     public KeySpread spread() {
-        return spread;
+        return count.spread();
+    }
+
+    /** Returns the memory that grows with the keys. */
+    public long sizeBytes() {
+        return count.sizeBytes();
+    }
+
+    /** Limits that memory. With less memory, each change makes the tally read more keys again. */
+    public void limitTo(long bytes) {
+        bytesMax = bytes;
+        count.limitTo(bytes);
     }
 
     /** Ends the running update, and forgets the count. */
     public void abandon() {
         release();
-        count = new ExactCount(ranges);
+        count = exactUpTo(FEW_KEYS);
     }
 
-    private void begin() {
-        targetMicros = overdue.latestMicros(Consistency.STALE);
-        target = overdue.snapshot(store, Consistency.STALE);
-        changesLeft = Math.min(count.result().keys(), SAMPLED_KEYS) / KEYS_PER_CHANGE;
+    /** Begins an update. Its moment must not be earlier than that of the last one. */
+    public void begin(Moment moment) {
+        targetMicros = moment.micros;
+        target = moment.snapshot;
+        refinements = 0;
+        long keys = count.result().keys();
+        changesLeft = (count instanceof ExactCount ? keys : Math.min(keys, SAMPLED_KEYS)) / KEYS_PER_CHANGE;
         long missed = target.revision() - revision;
         // The revisions of a shard have gaps, so only reading the log shows how many writes were missed.
         if (missed > 0 && (missed <= changesLeft || store.state().isSharded())) {
@@ -142,17 +192,22 @@ public final class Tally {
     /** Returns null if the number of keys needs the other kind of count. */
     private @Nullable KeyCount end() {
         KeyCount result = count.result();
-        boolean isLarge = result.keys() > Count.EXACT_KEYS_MAX;
+        if (count instanceof ExactCount exact && exact.hasGivenUp()) {
+            return countAgain(new SampledCount(store, ranges, estimateMax(exactKeys)));
+        } else if (count instanceof SampledCount && result.keys() <= estimateMax(exactKeys)) {
+            // A sample shows the newest state, which may have far fewer keys than the moment. So the limit grows.
+            return countAgain(exactUpTo(exactKeys << refinements++));
+        }
         release();
-        if (isLarge && count instanceof ExactCount) {
-            count = new SampledCount(store, ranges);
-            return null;
-        }
-        spread = count.spread();
-        if (!isLarge && count instanceof SampledCount) {
-            count = new ExactCount(ranges); // The sample has skipped nothing, so its result is exact.
-        }
         return result;
+    }
+
+    private @Nullable KeyCount countAgain(Count other) {
+        count.close();
+        count = other;
+        count.limitTo(bytesMax);
+        beginCount(false);
+        return null;
     }
 
     private void release() {

@@ -1,7 +1,6 @@
 package dev.varve.service.routing;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.User;
@@ -15,7 +14,10 @@ import dev.varve.service.counts.KeySpread;
 import dev.varve.service.counts.Tally;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
@@ -24,31 +26,44 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the keys that users may read. Requests for the same ranges share a {@link Tally}, and all that arrive during
- * one update share the next one. An update goes on when its requests have given up, so that later ones find a result.
- * Thread-safe.
+ * one update share the next one, unless they need {@linkplain #countNow a certain moment}. An update goes on when its
+ * requests have given up, so that later ones find a result. Thread-safe.
  */
 final class KeyCounter {
 
-    /** A tally keeps at most 192 KiB. One user needs one for each database in which it may read. */
+    /** A small tally keeps at most 192 KiB. One user needs one for each database in which it may read. */
     private static final int TALLIES_MAX = 64;
 
     /** The tallies of each shard on the node, besides those. */
-    private static final int SHARD_TALLIES = 2;
+    private static final int SHARD_TALLIES = 3;
+
+    /** The large tallies have equal parts of this memory, or of a part of the heap if that is less. */
+    private static final long LARGE_BYTES = 8 << 20;
+
+    private static final int HEAP_DIVISOR = 32;
 
     private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final ReadPool pool;
     private final LongSupplier ticker;
 
-    /** By their ranges, which belong to one store at a time. The least recently used one is first. */
+    /** Their ranges belong to one store at a time. The least recently used one is first. */
     @GuardedBy("this")
-    private final SequencedMap<List<KeyRange>, Shared> tallies = new LinkedHashMap<>(16, 0.75f, true);
+    private final SequencedMap<Subject, Shared> tallies = new LinkedHashMap<>(16, 0.75f, true);
 
-    private record Waiter(Tenant tenant, ReadTerms terms, CompletableFuture<KeyCount> result) {}
+    /** @param exactKeys see {@link Tally#Tally} */
+    private record Subject(List<KeyRange> ranges, long exactKeys) {}
+
+    /** @param terms null if the request cancels the result when it gives up */
+    private record Waiter(Tenant tenant, @Nullable ReadTerms terms, CompletableFuture<KeyCount> result) {}
+
+    /** An update that has its moment, and waits for its turn. */
+    private record Update(Tally.Moment moment, List<Waiter> waiters) {}
 
     KeyCounter(ReadPool pool, LongSupplier ticker) {
         this.pool = pool;
@@ -69,7 +84,7 @@ final class KeyCounter {
             if (ranges.isEmpty()) {
                 counts.add(CompletableFuture.completedFuture(KeyCount.NONE));
             } else {
-                Shared shared = shared(reading.store, reading.replica.overdue(), ranges);
+                Shared shared = shared(reading, ranges, Tally.EXACT_KEYS);
                 counts.add(reader.needsNew() ? waiter.result : waiter.result.exceptionally(_ -> shared.last));
                 shared.join(waiter);
             }
@@ -88,17 +103,27 @@ final class KeyCounter {
                 }));
     }
 
-    /** Counts the keys of some ranges in the replica of a read. The result fails with a {@link ServiceException}. */
-    CompletableFuture<KeyCount> count(Reading reading, List<KeyRange> ranges) {
-        Waiter waiter = new Waiter(reading.caller.tenant(), reading.terms, new CompletableFuture<>());
-        shared(reading.store, reading.replica.overdue(), ranges).join(waiter);
+    /**
+     * Counts the keys of some ranges in the replica of a read, as they are during this call. The result fails with a
+     * {@link ServiceException}. The caller must cancel it if it gives up.
+     */
+    CompletableFuture<KeyCount> countNow(Reading reading, List<KeyRange> ranges) {
+        Waiter waiter = new Waiter(reading.caller.tenant(), null, new CompletableFuture<>());
+        shared(reading, ranges, Tally.EXACT_KEYS).joinNow(waiter);
         return waiter.result;
     }
 
-    /** Like {@link #count(Reading, List)}, but returns where the keys lie. */
+    /** Counts them a moment later, and estimates more than {@link Tally#FEW_KEYS}. */
+    CompletableFuture<KeyCount> estimate(Reading reading, List<KeyRange> ranges) {
+        Waiter waiter = new Waiter(reading.caller.tenant(), reading.terms, new CompletableFuture<>());
+        shared(reading, ranges, Tally.FEW_KEYS).join(waiter);
+        return waiter.result;
+    }
+
+    /** Like {@link #estimate}, but returns where the keys lie. */
     CompletableFuture<KeySpread> spread(Reading reading, List<KeyRange> ranges) {
         Waiter waiter = new Waiter(reading.caller.tenant(), reading.terms, new CompletableFuture<>());
-        Shared shared = shared(reading.store, reading.replica.overdue(), ranges);
+        Shared shared = shared(reading, ranges, Tally.FEW_KEYS);
         shared.join(waiter);
         return waiter.result.thenApply(_ -> shared.spread);
     }
@@ -111,7 +136,7 @@ final class KeyCounter {
 
     /** Returns the last count of the keys that a user may read in some ranges, or none. */
     synchronized KeyCount last(User user, List<KeyRange> ranges) {
-        Shared shared = tallies.get(readable(user, ranges));
+        Shared shared = tallies.get(new Subject(readable(user, ranges), Tally.EXACT_KEYS));
         return shared == null ? KeyCount.NONE : shared.last;
     }
 
@@ -122,17 +147,31 @@ final class KeyCounter {
     }
 
     @SuppressWarnings("ReferenceEquality") // A store that replaces another one is a new object.
-    private synchronized Shared shared(Store store, OverdueKeys overdue, List<KeyRange> ranges) {
+    private synchronized Shared shared(Reading reading, List<KeyRange> ranges, long exactKeys) {
+        Store store = reading.store;
         int shard = store.state().shard();
         tallies.entrySet()
                 .removeIf(each -> each.getValue().store != store
-                        && (each.getValue().shard == shard || each.getKey().equals(ranges)));
-        Shared shared = tallies.computeIfAbsent(ranges, _ -> new Shared(store, new Tally(store, overdue, ranges)));
+                        && (each.getValue().shard == shard
+                                || each.getKey().ranges.equals(ranges)));
+        Shared shared =
+                tallies.computeIfAbsent(new Subject(ranges, exactKeys), subject -> new Shared(reading, subject));
         if (tallies.size()
                 > TALLIES_MAX + SHARD_TALLIES * store.state().resources().shardStores()) {
             tallies.pollFirstEntry();
         }
         return shared;
+    }
+
+    private synchronized List<Shared> largeTallies() {
+        return tallies.values().stream().filter(shared -> shared.isLarge).toList();
+    }
+
+    /** Returns the failure of a request whose count has not ended in time. */
+    static ServiceException late() {
+        return new ServiceException(
+                ServiceException.Kind.OVERLOADED,
+                "the keys were not counted before the deadline (--request-timeout); the count goes on, so ask again");
     }
 
     /** A tally, and the requests that wait for it. */
@@ -142,6 +181,8 @@ final class KeyCounter {
         final int shard;
         volatile KeyCount last = KeyCount.NONE;
         volatile KeySpread spread = KeySpread.UNKNOWN;
+        volatile boolean isLarge;
+        private final boolean hasSpread;
 
         /** Used by one turn at a time. */
         private final Tally tally;
@@ -150,27 +191,53 @@ final class KeyCounter {
         @GuardedBy("this")
         private final List<Waiter> served = new ArrayList<>();
 
+        /** In the order of their moments. */
+        @GuardedBy("this")
+        private final Deque<Update> updates = new ArrayDeque<>();
+
+        /** They have no moment yet. */
         @GuardedBy("this")
         private final List<Waiter> waiting = new ArrayList<>();
 
         @GuardedBy("this")
         private boolean isRunning;
 
-        Shared(Store store, Tally tally) {
-            this.store = store;
+        Shared(Reading reading, Subject subject) {
+            this.store = reading.store;
             this.shard = store.state().shard();
-            this.tally = tally;
+            this.hasSpread = subject.exactKeys == Tally.FEW_KEYS;
+            this.tally = new Tally(store, reading.replica.overdue(), subject.ranges, subject.exactKeys);
         }
 
         void join(Waiter waiter) {
             synchronized (this) {
                 waiting.add(waiter);
+            }
+            start(waiter.tenant);
+        }
+
+        void joinNow(Waiter waiter) {
+            synchronized (this) {
+                fixMoment().waiters.add(waiter);
+            }
+            start(waiter.tenant);
+        }
+
+        /** Queues an update to the present state, for all requests that have none. */
+        private synchronized Update fixMoment() {
+            updates.add(new Update(tally.now(), new ArrayList<>(waiting)));
+            waiting.clear();
+            return updates.getLast();
+        }
+
+        private void start(Tenant tenant) {
+            synchronized (this) {
                 if (isRunning) {
                     return;
                 }
                 isRunning = true;
             }
-            schedule(waiter.tenant, true);
+            schedule(tenant, true);
         }
 
         /** The tallies bound this work, so it needs no place in the queue of the pool. */
@@ -184,27 +251,34 @@ final class KeyCounter {
         }
 
         private void turn(Tenant tenant, boolean begins) {
-            if (begins) {
-                admit();
-            }
             long begin = ticker.getAsLong();
             KeyCount count;
             try {
+                tally.limitTo(shareBytes());
+                if (begins) {
+                    tally.begin(admit());
+                }
                 do {
                     count = tally.step();
                 } while (count == null && ticker.getAsLong() - begin < TURN_NANOS);
             } catch (RuntimeException | Error e) { // The requests have to be answered all the same.
+                tally.abandon();
                 ServiceException failure = ServiceException.ofRead(e);
                 take(true).forEach(waiter -> waiter.result.completeExceptionally(failure));
                 return;
             }
+            isLarge = tally.sizeBytes() > Tally.SMALL_BYTES / 2;
             if (count == null) {
                 dismissLate();
                 schedule(tenant, false);
                 return;
             }
             last = count;
-            spread = tally.spread();
+            spread = hasSpread ? tally.spread() : KeySpread.UNKNOWN;
+            if (isLarge) {
+                long bytes = shareBytes();
+                largeTallies().forEach(other -> other.limitIfIdle(bytes));
+            }
             for (Waiter waiter : take(false)) {
                 waiter.result.complete(count);
             }
@@ -214,15 +288,37 @@ final class KeyCounter {
             }
         }
 
-        private synchronized void admit() {
-            served.addAll(waiting);
-            waiting.clear();
+        /** Returns the memory that each large tally may take. */
+        private long shareBytes() {
+            long bytes = Math.min(LARGE_BYTES, store.state().environment().heapBytes() / HEAP_DIVISOR);
+            return Math.max(
+                    Tally.SMALL_BYTES, bytes / Math.max(1, largeTallies().size()));
+        }
+
+        private synchronized void limitIfIdle(long bytes) {
+            if (!isRunning) {
+                tally.limitTo(bytes);
+            }
+        }
+
+        /** Takes the next update, and returns its moment. */
+        private synchronized Tally.Moment admit() {
+            if (updates.isEmpty()) {
+                fixMoment();
+            }
+            Update next = updates.remove();
+            served.addAll(next.waiters);
+            return next.moment;
         }
 
         /** Removes the requests that the update serves, or all of them if no update follows. */
         private synchronized List<Waiter> take(boolean stops) {
             if (stops) {
-                admit();
+                while (!updates.isEmpty()) {
+                    admit().snapshot().close();
+                }
+                served.addAll(waiting);
+                waiting.clear();
                 isRunning = false;
             }
             List<Waiter> taken = List.copyOf(served);
@@ -232,22 +328,29 @@ final class KeyCounter {
 
         /** Returns the tenant of the next update; null if no request waits. */
         private synchronized @Nullable Tenant nextTenant() {
-            isRunning = !waiting.isEmpty();
-            return isRunning ? waiting.getFirst().tenant : null;
+            List<Waiter> next = updates.isEmpty() ? waiting : updates.getFirst().waiters;
+            isRunning = !next.isEmpty();
+            return isRunning ? next.getFirst().tenant : null;
         }
 
         private void dismissLate() {
             long now = ticker.getAsLong();
             List<Waiter> late = new ArrayList<>();
+            Predicate<Waiter> hasGivenUp = waiter -> waiter.terms == null
+                    ? waiter.result.isDone()
+                    : now - waiter.terms.deadlineNanos() > 0 && late.add(waiter);
             synchronized (this) {
-                for (List<Waiter> waiters : List.of(served, waiting)) {
-                    waiters.removeIf(waiter -> now - waiter.terms.deadlineNanos() > 0 && late.add(waiter));
+                served.removeIf(hasGivenUp);
+                waiting.removeIf(hasGivenUp);
+                for (Iterator<Update> all = updates.iterator(); all.hasNext(); ) {
+                    Update update = all.next();
+                    if (update.waiters.removeIf(hasGivenUp) && update.waiters.isEmpty()) {
+                        update.moment.snapshot().close();
+                        all.remove();
+                    }
                 }
             }
-            late.forEach(waiter -> waiter.result.completeExceptionally(new ServiceException(
-                    ServiceException.Kind.OVERLOADED,
-                    "the keys were not counted before the deadline (--request-timeout); the count goes on, so ask"
-                            + " again")));
+            late.forEach(waiter -> waiter.result.completeExceptionally(late()));
         }
     }
 }

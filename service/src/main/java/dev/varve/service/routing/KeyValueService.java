@@ -282,14 +282,14 @@ public final class KeyValueService {
         readRanges(caller, terms, reader, reading -> {
             KeysRead keys = new KeysRead(reading, reads, reader, after);
             if (hasShards(reading)) {
-                keys.beginInShard();
+                keys.beginInShards();
             } else {
                 keys.beginInRoot();
             }
         });
     }
 
-    /** Counts the keys in the ranges of the reader that the caller may read. Beyond 100,000 it estimates them. */
+    /** Counts the keys in the ranges of the reader that the caller may read. It estimates over ten million. */
     public void count(Caller caller, ReadTerms terms, CountsReader reader) {
         readRanges(caller, terms, reader, reading -> {
             Runnable inShards = () -> counts.count(caller, terms, reader);

@@ -23,8 +23,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes keys to a reader. It gives its thread to other reads after some milliseconds, and ends at its deadline. It
- * reads one shard after the other. After a split, or the loss of a replica, it goes on behind its last key.
+ * Passes the keys of one moment to a reader. It gives its thread to other reads after some milliseconds, and ends at
+ * its deadline. With shards it reads a page from its first shard. If the reader wants more, it starts again with two
+ * shards, then with four, and so on. It also starts again after the loss of a replica.
  */
 final class KeysRead implements ReadPool.Step {
 
@@ -37,17 +38,21 @@ final class KeysRead implements ReadPool.Step {
     private final KeysReader reader;
     private final List<KeyRange> within;
 
-    /** The keys that the reader has not got yet, apart from those up to {@link #last}. */
-    private KeyRange rest = KeyRange.all();
+    private final byte @Nullable [] after;
 
-    private byte @Nullable [] last;
+    /** The number of shards that the next attempt reads. */
+    private int width;
+
     private @Nullable ReadableKeys keys;
 
-    /** Null while no shard is read. */
-    private @Nullable ShardSnapshots shard;
+    /** The snapshot of a store without shards, once it is open. */
+    private @Nullable Snapshot root;
 
-    /** Where the keys go on behind the shard that is read; null if no shard follows. */
-    private byte @Nullable [] nextStart;
+    /** Null while no shard is read. */
+    private @Nullable ShardSnapshots shards;
+
+    /** Whether further shards follow those that are read. */
+    private boolean hasLaterShards;
 
     /** @param after only keys that follow this one; null for all */
     KeysRead(Reading reading, ShardReads reads, KeysReader reader, byte @Nullable [] after) {
@@ -55,11 +60,12 @@ final class KeysRead implements ReadPool.Step {
         this.reads = reads;
         this.reader = reader;
         this.within = reader.ranges();
-        this.last = after;
+        this.after = after;
+        this.width = reader.takesAll() ? Integer.MAX_VALUE : 1;
     }
 
     private List<KeyRange> readable(Caller caller) {
-        KeyRange left = last == null ? rest : rest.after(last);
+        KeyRange left = after == null ? KeyRange.all() : KeyRange.all().after(after);
         List<KeyRange> readable = new ArrayList<>();
         for (KeyRange range : within) {
             readable.addAll(ReadableRanges.of(caller.user(), ReadableRanges.intersection(range, left)));
@@ -74,42 +80,43 @@ final class KeysRead implements ReadPool.Step {
     }
 
     private StoredCursor openInRoot(KeyRange range) {
-        try (Snapshot now = reading.snapshot()) {
+        if (root == null) {
+            root = reading.snapshot();
             if (reading.descriptor().isSharded()) {
                 throw WrongShard.failure(reading.descriptor());
             }
-            return StoredKeys.of(now).keys(range, Order.ASCENDING, false);
         }
+        return StoredKeys.of(root).keys(range, Order.ASCENDING, false);
     }
 
-    /** Reads the first shard that has keys for the reader. */
-    void beginInShard() {
-        reads.onTask(reading.caller, reader, this::openShard);
+    /** Reads the first shards that have keys for the reader. */
+    void beginInShards() {
+        reads.onTask(reading.caller, reader, this::openShards);
     }
 
     /** Runs on a task, and returns the next step. */
-    private Runnable openShard() {
+    private Runnable openShards() {
         Retries retries = new Retries(reads, reading.terms);
         while (true) {
             retries.requireTime();
             Caller checked = reading.caller.current();
-            List<List<KeyRange>> shards = reads.cut(readable(checked));
-            if (shards.isEmpty()) {
+            List<List<KeyRange>> all = reads.cut(readable(checked));
+            if (all.isEmpty()) {
                 return () -> reading.pool.run(checked.tenant(), reader, reader::end);
             }
-            List<KeyRange> ranges = shards.getFirst();
+            List<List<KeyRange>> taken = all.subList(0, Math.min(width, all.size()));
             ReadTerms terms = reads.inShards(reading.terms, reads.cut(within).size() > 1);
-            var question = ShardQuestion.snapshot(reads, checked.tenant(), ranges, true, ShardQuestion.UNLOCKED, 0);
             try (ShardSnapshots snapshots = new ShardSnapshots(reads)) {
-                snapshots.add(reads.replicas.ask(checked, terms, question));
+                var _ = reads.replicas.openAtOneMoment(
+                        checked, terms, taken, ShardSnapshot.Use.READ, ReplicaReads.NO_RAISE, snapshots);
                 if (checked.isCurrent()) {
                     ShardSnapshots opened = snapshots.handOver(terms.deadlineNanos());
-                    shard = opened;
-                    nextStart = shards.size() == 1 ? null : ranges.getLast().end();
-                    keys = new ReadableKeys(ranges, range -> opened.keys(range, Order.ASCENDING, false));
+                    shards = opened;
+                    hasLaterShards = taken.size() < all.size();
+                    keys = new ReadableKeys(opened.ranges(), range -> opened.keys(range, Order.ASCENDING, false));
                     return () -> opened.pool().run(checked.tenant(), reader, this);
                 }
-            } catch (ServiceException e) {
+            } catch (StoreException | ServiceException e) {
                 retries.pauseOrThrow(e);
             }
         }
@@ -127,31 +134,36 @@ final class KeysRead implements ReadPool.Step {
                 if (!(open.isPause() ? reader.pause(key) : reader.key(key, open::type))) {
                     return reader.end();
                 }
-                last = key;
                 if (reads.served.nanos() - begin > TURN_NANOS) {
                     goesOn = true;
                     return null;
                 }
             }
-            if (nextStart == null) {
+            if (!hasLaterShards) {
                 return reader.end();
             }
-            rest = KeyRange.atLeast(nextStart);
-            return this::beginInShard;
+            width *= 2;
+            reader.restart();
+            return this::beginInShards;
         } catch (StoreException | ServiceException e) {
             ServiceException failure = ServiceException.ofRead(e);
             Descriptor moved = failure.moved();
             if (moved != null) {
                 reads.shards.learn(moved);
-            } else if (shard == null || !failure.concernsReplica()) {
+            } else if (shards == null || !failure.concernsReplica()) {
                 throw failure;
             }
-            return this::beginInShard;
+            reader.restart();
+            return this::beginInShards;
         } finally {
             if (!goesOn) {
                 open.close();
-                if (shard != null) {
-                    shard.close();
+                if (root != null) {
+                    root.close();
+                    root = null;
+                }
+                if (shards != null) {
+                    shards.close();
                 }
             }
         }

@@ -64,6 +64,8 @@ final class ReadCodec {
     static final int ROUND_ONE = 8;
     static final int ROUND_TWO = 9;
     static final int SPREAD = 10;
+    static final int COUNTED_SNAPSHOT = 11;
+    static final int SNAPSHOT_COUNT = 12;
 
     // ---- The kinds of answers ----
 

@@ -1,9 +1,12 @@
 package dev.varve.service.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.service.AccessControl;
@@ -12,6 +15,7 @@ import dev.varve.service.ReadTerms;
 import dev.varve.service.Reading;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.service.counts.KeyCount;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -132,13 +136,24 @@ final class RemoteReads implements ShardHost.Listener {
         return reads.nanos() + LEASE_NANOS;
     }
 
-    private CompletableFuture<byte[]> page(ShardReplica replica, BodyReader in) {
-        Lent found = lent.renew(in.i64(), leaseEndNanos());
+    private Lent renew(long lease, Replica replica) {
+        Lent found = lent.renew(lease, leaseEndNanos());
         if (found == null) {
             throw new ServiceException(
                     ServiceException.Kind.SNAPSHOT_EXPIRED,
-                    "node '" + reads.shards.host().node() + "' no longer has the snapshot of shard " + replica.shard());
+                    "node '" + reads.shards.host().node() + "' no longer has the snapshot of shard "
+                            + replica.store().state().shard());
         }
+        return found;
+    }
+
+    /** Returns the count of a snapshot that was lent for one. */
+    CompletableFuture<KeyCount> countOf(long lease, Replica replica) {
+        return requireNonNull(renew(lease, replica).snapshot.count(), "the snapshot has no count");
+    }
+
+    private CompletableFuture<byte[]> page(ShardReplica replica, BodyReader in) {
+        Lent found = renew(in.i64(), replica);
         ReplicaRequest request = new ReplicaRequest(reads, replica, found.tenant, Integer.MAX_VALUE);
         request.suspend().execute(() -> RemoteSnapshot.answer(request, found.snapshot.keys(), in));
         return request.answer;

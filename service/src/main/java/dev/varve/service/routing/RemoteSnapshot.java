@@ -9,7 +9,10 @@ import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
+import dev.varve.service.Caller;
+import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
+import dev.varve.service.counts.KeyCount;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
@@ -165,6 +168,11 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     // ---- Messages ----
+
+    /** Asks for the number of keys, if the snapshot was opened to count them. */
+    CompletableFuture<KeyCount> count(Caller caller, ReadTerms terms) {
+        return reads.replicas.sendTo(origin, caller, terms, ShardQuestion.countOf(lease));
+    }
 
     private CompletableFuture<Page> send(Query query, Deadline deadline) {
         return peers.send(origin.node(), origin.shard(), ReadCodec.PAGE, query.encode(lease), tenant, deadline)

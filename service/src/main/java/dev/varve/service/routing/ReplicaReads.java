@@ -3,6 +3,7 @@ package dev.varve.service.routing;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.RangeSet;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.Outage;
@@ -18,6 +19,7 @@ import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
+import dev.varve.service.routing.ShardSnapshot.Use;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
@@ -37,6 +39,9 @@ import java.util.stream.Stream;
  * with a {@link ServiceException}. Thread-safe.
  */
 final class ReplicaReads {
+
+    /** Stands for the floor of a read whose answer has no revision. A raise would cost it a write in each shard. */
+    static final long NO_RAISE = -1;
 
     /** Writes wait for the locks of a read, so a replica that is slower than this loses them. */
     private static final long LOCKED_MILLIS_MAX = 2000;
@@ -129,6 +134,22 @@ final class ReplicaReads {
         }
     }
 
+    /** Sends a question once, to a replica that has answered an earlier one. It never waits either. */
+    <A> CompletableFuture<A> sendTo(
+            ShardQuestion.Origin to, Caller caller, ReadTerms terms, ShardQuestion<A> question) {
+        Peers peers = reads.shards.host().peers();
+        byte[] body = encode(caller, terms, question, ReadCodec.FREE_BYTES);
+        return peers.send(
+                        to.node(),
+                        to.shard(),
+                        ReadCodec.READ,
+                        () -> body,
+                        caller.tenant(),
+                        peers.at(terms.deadlineNanos()))
+                .thenApply(answer ->
+                        question.reader().apply(ReadCodec.answer(answer).result(), to));
+    }
+
     /** Repeats an attempt on the shard of a question. Each one looks at the map again. */
     private <A> A inShard(ReadTerms terms, Question question, IntFunction<A> attempt) {
         Retries retries = new Retries(reads, terms, Retries.MARGIN_MILLIS);
@@ -191,6 +212,47 @@ final class ReplicaReads {
 
     // ---- Locks ----
 
+    /**
+     * Opens snapshots that show some ranges at one moment. One shard needs no lock for that, unless a prepared row has
+     * one of the keys.
+     *
+     * @param shards the ranges of each shard; at least one
+     * @param floor each shard is raised to this revision first, and locked ones to a common one; or {@link #NO_RAISE}
+     * @return a commit revision up to which the snapshots have all writes of the ranges, unless they were not raised
+     */
+    long openAtOneMoment(
+            Caller caller,
+            ReadTerms terms,
+            List<List<KeyRange>> shards,
+            Use use,
+            long floor,
+            ShardSnapshots snapshots) {
+        if (shards.size() == 1) {
+            var question = ShardQuestion.snapshot(
+                    reads, caller.tenant(), shards.getFirst(), use, ShardQuestion.UNLOCKED, Math.max(0, floor));
+            ShardSnapshot unlocked = ask(caller, terms, question);
+            if (!unlocked.metPrepared()) {
+                return snapshots.add(unlocked).revision();
+            }
+            unlocked.close();
+        }
+        List<KeyRange> ranges =
+                new RangeSet(shards.stream().flatMap(List::stream).toList()).ranges();
+        try (LockSet locks = lock(caller.tenant(), terms, List.of(), ranges)) {
+            long revision = locks.shards().stream()
+                    .mapToLong(ShardReply.Locked::revision)
+                    .reduce(floor, Math::max);
+            openAndConfirm(
+                    caller,
+                    locks,
+                    shard -> ShardReads.clip(ranges, shard),
+                    use,
+                    floor == NO_RAISE ? 0 : revision,
+                    snapshots);
+            return revision;
+        }
+    }
+
     /** Locks keys and ranges, for at most two seconds. The caller must close the result. */
     LockSet lock(Tenant tenant, ReadTerms terms, List<byte[]> keys, List<KeyRange> ranges) {
         CompletableFuture<LockSet> result = new CompletableFuture<>();
@@ -236,6 +298,7 @@ final class ReplicaReads {
             Caller caller,
             LockSet locks,
             Function<Descriptor, List<KeyRange>> rangesOf,
+            Use use,
             long floor,
             ShardSnapshots snapshots) {
         long deadlineNanos = reads.nanos() + TimeUnit.MILLISECONDS.toNanos(LOCKED_MILLIS_MAX);
@@ -244,7 +307,7 @@ final class ReplicaReads {
         for (ShardReply.Locked shard : locks.shards()) {
             List<KeyRange> own = rangesOf.apply(shard.descriptor());
             if (!own.isEmpty()) {
-                questions.add(ShardQuestion.snapshot(reads, caller.tenant(), own, false, shard.revision(), floor));
+                questions.add(ShardQuestion.snapshot(reads, caller.tenant(), own, use, shard.revision(), floor));
             }
         }
         var _ = reads.tasks.inParallel(questions, question -> snapshots.add(ask(caller, brief, question)));

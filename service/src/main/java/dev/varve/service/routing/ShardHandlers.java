@@ -10,6 +10,7 @@ import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;
+import dev.varve.service.routing.ShardSnapshot.Use;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
@@ -33,15 +34,17 @@ final class ShardHandlers {
     static void snapshot(
             RoutedReading reading,
             List<KeyRange> ranges,
-            boolean scans,
+            Use use,
             long locked,
             long floor,
             Consumer<ShardSnapshot> done) {
-        Runnable open = () -> reading.whenTimeIsLogged(() -> done.accept(open(reading, ranges)));
+        Runnable open = () -> reading.whenTimeIsLogged(() -> done.accept(open(reading, ranges, use)));
         Runnable begin = () -> {
             reading.requireOwn(ShardReads.hull(ranges));
             reading.whenApplied(
-                    locked, () -> reading.whenRaised(floor, scans ? () -> reading.afterPrepared(ranges, open) : open));
+                    locked,
+                    () -> reading.whenRaised(
+                            floor, use == Use.SCAN ? () -> reading.afterPrepared(ranges, open) : open));
         };
         if (locked == ShardQuestion.UNLOCKED) {
             reading.whenCurrent(begin);
@@ -50,7 +53,7 @@ final class ShardHandlers {
         }
     }
 
-    private static ShardSnapshot open(RoutedReading reading, List<KeyRange> ranges) {
+    private static ShardSnapshot open(RoutedReading reading, List<KeyRange> ranges, Use use) {
         Runnable hold = reading.hold();
         Runnable release = hold;
         try {
@@ -61,6 +64,15 @@ final class ShardHandlers {
                 snapshot.close();
                 hold.run();
             };
+            CompletableFuture<KeyCount> count =
+                    use == Use.COUNT ? reading.reads.counter.countNow(reading, ranges) : null;
+            if (count != null) {
+                Runnable close = release;
+                release = () -> {
+                    count.cancel(false);
+                    close.run();
+                };
+            }
             reading.requireOwn(ShardReads.hull(ranges));
             reading.requireUsers();
             boolean metPrepared = ranges.stream().anyMatch(reading::meetsPrepared);
@@ -69,6 +81,7 @@ final class ShardHandlers {
                     StoredKeys.of(snapshot),
                     new ShardSnapshot.Local(reading.replica, snapshot),
                     release,
+                    count,
                     metPrepared || reading.isStale() ? settled : snapshot.revision(),
                     metPrepared,
                     reading.lag(),
@@ -89,9 +102,9 @@ final class ShardHandlers {
         });
     }
 
-    static void count(RoutedReading reading, List<KeyRange> ranges, Consumer<KeyCount> done) {
+    static void estimate(RoutedReading reading, List<KeyRange> ranges, Consumer<KeyCount> done) {
         KeyRange hull = ShardReads.hull(ranges);
-        Runnable count = () -> whenCounted(reading, hull, reading.reads.counter.count(reading, ranges), counted -> {
+        Runnable count = () -> whenCounted(reading, hull, reading.reads.counter.estimate(reading, ranges), counted -> {
             reading.requireUsers();
             done.accept(counted);
         });

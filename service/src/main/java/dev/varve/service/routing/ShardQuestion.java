@@ -14,6 +14,7 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;
+import dev.varve.service.routing.ShardSnapshot.Use;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
 import java.util.Arrays;
@@ -48,19 +49,19 @@ record ShardQuestion<A>(
     /**
      * Opens a snapshot, which the receiver must close.
      *
-     * @param scans whether to wait for the rows that are prepared by then
      * @param locked the revision that the lock of the ranges has shown, or {@link #UNLOCKED}
      * @param floor the shard is raised to this revision first
      */
     static ShardQuestion<ShardSnapshot> snapshot(
-            ShardReads reads, Tenant tenant, List<KeyRange> ranges, boolean scans, long locked, long floor) {
+            ShardReads reads, Tenant tenant, List<KeyRange> ranges, Use use, long locked, long floor) {
         return new ShardQuestion<>(
                 ShardReads.hull(ranges),
-                out -> write(out, ReadCodec.SNAPSHOT, ranges)
-                        .flag(scans)
+                out -> (use == Use.COUNT
+                                ? write(out, ReadCodec.COUNTED_SNAPSHOT, ranges)
+                                : write(out, ReadCodec.SNAPSHOT, ranges).flag(use == Use.SCAN))
                         .i64(locked)
                         .i64(floor),
-                (reading, done) -> ShardHandlers.snapshot(reading, ranges, scans, locked, floor, done),
+                (reading, done) -> ShardHandlers.snapshot(reading, ranges, use, locked, floor, done),
                 (snapshot, out) -> snapshot.write(out, reads.others().lend(snapshot, tenant), reads.nanos()),
                 (in, from) -> ShardSnapshot.read(
                         in, ranges, RemoteSnapshot.kept(reads, tenant, from, in.i64()), reads.nanos()));
@@ -76,11 +77,28 @@ record ShardQuestion<A>(
                 (_, _) -> Empty.EMPTY);
     }
 
-    static ShardQuestion<KeyCount> count(List<KeyRange> ranges) {
-        return new ShardQuestion<>(
+    /** Counts the keys of some ranges, or estimates them if they are more than a few. */
+    static ShardQuestion<KeyCount> estimate(List<KeyRange> ranges) {
+        return counting(
                 ShardReads.hull(ranges),
                 out -> write(out, ReadCodec.COUNT, ranges),
-                (reading, done) -> ShardHandlers.count(reading, ranges, done),
+                (reading, done) -> ShardHandlers.estimate(reading, ranges, done));
+    }
+
+    /** Waits for the count of a snapshot. Only the node that has lent the snapshot can answer. */
+    static ShardQuestion<KeyCount> countOf(long lease) {
+        return counting(
+                KeyRange.all(),
+                out -> out.u8(ReadCodec.SNAPSHOT_COUNT).i64(lease),
+                (reading, done) -> reading.when(reading.reads.others().countOf(lease, reading.replica), done));
+    }
+
+    private static ShardQuestion<KeyCount> counting(
+            KeyRange hull, Consumer<BodyWriter> arguments, BiConsumer<RoutedReading, Consumer<KeyCount>> handler) {
+        return new ShardQuestion<>(
+                hull,
+                arguments,
+                handler,
                 (count, out) -> out.i64(count.keys()).i64(count.expires()),
                 (in, _) -> new KeyCount(in.i64(), in.i64()));
     }
@@ -163,9 +181,13 @@ record ShardQuestion<A>(
     /** Reads the arguments that another node has sent. Returns null for an unknown kind. */
     static @Nullable ShardQuestion<?> read(int kind, BodyReader in, ShardReads reads, Tenant tenant, ReadTerms terms) {
         return switch (kind) {
-            case ReadCodec.SNAPSHOT -> snapshot(reads, tenant, in.list(in::range), in.flag(), in.i64(), in.i64());
+            case ReadCodec.SNAPSHOT ->
+                snapshot(reads, tenant, in.list(in::range), in.flag() ? Use.SCAN : Use.READ, in.i64(), in.i64());
+            case ReadCodec.COUNTED_SNAPSHOT ->
+                snapshot(reads, tenant, in.list(in::range), Use.COUNT, in.i64(), in.i64());
+            case ReadCodec.SNAPSHOT_COUNT -> countOf(in.i64());
             case ReadCodec.RAISE -> raise(in.list(in::range), in.i64());
-            case ReadCodec.COUNT -> count(in.list(in::range));
+            case ReadCodec.COUNT -> estimate(in.list(in::range));
             case ReadCodec.SPREAD -> spread(in.list(in::range));
             case ReadCodec.SPACE -> {
                 long endNanos = terms.deadlineNanos() - ShardedSpace.ANSWER_NANOS;

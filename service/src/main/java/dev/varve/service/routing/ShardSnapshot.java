@@ -3,10 +3,12 @@ package dev.varve.service.routing;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.Replica;
+import dev.varve.service.counts.KeyCount;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoredKeys;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param keys may be read only within the ranges. Keys that have expired are absent
  * @param local null if another node has the snapshot
+ * @param count the number of its keys, if it was opened to {@linkplain Use#COUNT count} them on this node
  * @param revision the snapshot has all writes of the ranges up to this commit revision
  * @param metPrepared whether a prepared row may have had a key of the ranges
  * @param lag by how many log entries the replica was behind the leader; -1 if that is unknown
@@ -25,11 +28,21 @@ record ShardSnapshot(
         StoredKeys keys,
         @Nullable Local local,
         Runnable release,
+        @Nullable CompletableFuture<KeyCount> count,
         long revision,
         boolean metPrepared,
         long lag,
         long openedMicros,
         long openedNanos) {
+
+    /** What a snapshot is opened for. */
+    enum Use {
+        READ,
+        /** A read that first waits for the rows that are prepared by then. Only nodes of 0.6.0 ask for it. */
+        SCAN,
+        /** The replica counts the keys of that moment, which needs level 10. */
+        COUNT
+    }
 
     /** A snapshot of a replica on this node. */
     record Local(Replica replica, Snapshot snapshot, StoredKeys keys) {
@@ -52,7 +65,7 @@ record ShardSnapshot(
     /** Reads what follows the lease in such a result. */
     static ShardSnapshot read(BodyReader in, List<KeyRange> ranges, RemoteSnapshot remote, long nowNanos) {
         return new ShardSnapshot(
-                ranges, remote, null, remote::release, in.i64(), in.flag(), in.i64(), in.i64(), nowNanos);
+                ranges, remote, null, remote::release, null, in.i64(), in.flag(), in.i64(), in.i64(), nowNanos);
     }
 
     void close() {

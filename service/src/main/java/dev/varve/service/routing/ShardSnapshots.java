@@ -73,6 +73,10 @@ final class ShardSnapshots implements StoredKeys, AutoCloseable {
                 .toList();
     }
 
+    synchronized List<ShardSnapshot> all() {
+        return List.copyOf(snapshots.values());
+    }
+
     /** Returns the pool for reading the snapshots. */
     synchronized ReadPool pool() {
         return snapshots.values().stream().anyMatch(snapshot -> snapshot.keys() instanceof RemoteSnapshot)

@@ -1,7 +1,5 @@
 package dev.varve.service.routing;
 
-import dev.varve.commands.shards.LockSet;
-import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -18,8 +16,8 @@ import java.util.List;
  * Opens the snapshots from which a range is streamed on a sharded cluster. They show one moment.
  *
  * <p>A page that its first shard fills needs no lock, unless a prepared row has one of its keys. Otherwise the range is
- * locked in two shards, then in four, and so on, until the page is full. A listing of folders is a scan, and locks
- * nothing. A first page raises all shards within its bounds, so a watch from its revision misses no write.
+ * locked in two shards, then in four, and so on, until the page is full. A
+ * first page raises all shards within its bounds, so a watch from its revision misses no write.
  */
 final class ShardedRange {
 
@@ -42,10 +40,8 @@ final class ShardedRange {
 
     /** Runs on a task. Each turn of the loop is an attempt with new snapshots. */
     Opened open(Caller caller, ReadTerms asked) {
-        boolean scans = query.folders() != null;
         boolean isFirstPage = query.keys().equals(query.asked());
         int width = query.limit() > COUNTED_ENTRIES_MAX ? Integer.MAX_VALUE : 1;
-        boolean metPrepared = false;
         boolean metBusyShard = false;
         Retries retries = new Retries(reads, asked);
         while (true) {
@@ -61,20 +57,10 @@ final class ShardedRange {
             long floor = raises ? recentRevision() : 0;
             try (ShardSnapshots snapshots = new ShardSnapshots(reads)) {
                 // 1. Open the first shards. Several of them show one moment only under locks.
-                long revision;
-                if (scans || taken.isEmpty() || (taken.size() == 1 && !metPrepared)) {
-                    List<ShardSnapshot> opened = openUnlocked(checked, terms, taken, floor, snapshots);
-                    if (!scans && opened.stream().anyMatch(ShardSnapshot::metPrepared)) {
-                        metPrepared = true;
-                        continue;
-                    }
-                    revision = opened.stream()
-                            .mapToLong(ShardSnapshot::revision)
-                            .min()
-                            .orElseGet(() -> reads.served.replica().store().revision());
-                } else {
-                    revision = openLocked(checked, terms, taken, floor, snapshots);
-                }
+                long revision = taken.isEmpty()
+                        ? reads.served.replica().store().revision()
+                        : reads.replicas.openAtOneMoment(
+                                checked, terms, taken, ShardSnapshot.Use.READ, floor, snapshots);
 
                 // 2. Take twice as many shards, unless the page is full.
                 if (!later.isEmpty() && !reads.await(snapshots.pool(), checked, terms, () -> isFull(snapshots))) {
@@ -115,29 +101,6 @@ final class ShardedRange {
     private long recentRevision() {
         return Math.min(
                 reads.served.replica().store().revision(), reads.shards.router().answered());
-    }
-
-    private List<ShardSnapshot> openUnlocked(
-            Caller caller, ReadTerms terms, List<List<KeyRange>> shards, long floor, ShardSnapshots snapshots) {
-        return reads.tasks.inParallel(shards, own -> {
-            var question = ShardQuestion.snapshot(
-                    reads, caller.tenant(), own, query.folders() != null, ShardQuestion.UNLOCKED, floor);
-            return snapshots.add(reads.replicas.ask(caller, terms, question));
-        });
-    }
-
-    /** No write of the ranges comes between a lock and its end. By then each shard has the returned revision. */
-    private long openLocked(
-            Caller caller, ReadTerms terms, List<List<KeyRange>> shards, long floor, ShardSnapshots snapshots) {
-        List<KeyRange> ranges = (query.order() == Order.ASCENDING ? shards : shards.reversed())
-                .stream().flatMap(List::stream).toList();
-        try (LockSet locks = reads.replicas.lock(caller.tenant(), terms, List.of(), ranges)) {
-            long revision = locks.shards().stream()
-                    .mapToLong(ShardReply.Locked::revision)
-                    .reduce(floor, Math::max);
-            reads.replicas.openAndConfirm(caller, locks, shard -> ShardReads.clip(ranges, shard), revision, snapshots);
-            return revision;
-        }
     }
 
     /** Returns whether the snapshots have the entries of the page, and one that shows that another page follows. */

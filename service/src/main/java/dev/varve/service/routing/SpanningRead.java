@@ -142,7 +142,8 @@ final class SpanningRead implements ReadRouter.Spanning {
 
     /**
      * Locks the keys, opens snapshots, and lets each leader confirm and end its lock. Only then does the step run, so
-     * writers never wait for a client's script. If the step meets a further key or range, all that is repeated with more locks.
+     * writers never wait for a client's script. If the step meets a further key or range, all that is repeated with
+     * more locks.
      */
     private Runnable underLocks(ReadPool.Step step) {
         Retries retries = new Retries(reads, reading.terms);
@@ -165,7 +166,8 @@ final class SpanningRead implements ReadRouter.Spanning {
                             .toList();
                     LockedKeys locked =
                             new LockedKeys(locks.keys(), locks.shown(), cut, snapshots, lockedMicros(locks));
-                    reads.replicas.openAndConfirm(caller, locks, locked::rangesToOpen, 0, snapshots);
+                    reads.replicas.openAndConfirm(
+                            caller, locks, locked::rangesToOpen, ShardSnapshot.Use.READ, 0, snapshots);
                     locks.shards().forEach(shard -> reads.shards.router().answered(shard.revision()));
                     // The shards may have seen a change of rights before this node has.
                     reads.shards.host().peers().awaitUsers(locks.revision(), reads.at(reading.terms.deadlineNanos()));

@@ -15,7 +15,7 @@
  *       which the {@code ShardHandlers} answer. {@code RangeEntries} streams from the snapshots. A {@code
  *       RemoteSnapshot} is fetched in pages, while one of the {@code Leases} keeps it open. A {@code Download} is the
  *       range of one chunked string.
- *   <li><b>Scans and counts.</b> {@code KeysRead} scans one shard after the other. {@code ShardedCount} and {@code
+ *   <li><b>Scans and counts.</b> {@code KeysRead} scans such snapshots. {@code ShardedCount} and {@code
  *       KeySpreads} combine the results of each replica's {@code KeyCounter}. {@code ShardedSpace} adds up sizes.
  *   <li><b>Spanning reads.</b> {@code SpanningRead} gets {@code FetchedKeys} in two rounds, or else {@code LockedKeys}.
  *       The operations see either as {@code GatheredKeys}.

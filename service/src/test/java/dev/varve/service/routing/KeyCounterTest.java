@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.withinPercentage;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
@@ -15,7 +16,9 @@ import dev.varve.service.AccessControl;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.CountsReader;
+import dev.varve.service.KeysReader;
 import dev.varve.service.ReadPool;
+import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
@@ -40,11 +43,14 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(900)
 class KeyCounterTest {
@@ -93,12 +99,16 @@ class KeyCounterTest {
         service = new KeyValueService(served, new ReadPool(disk::add, 100));
         AuditLog audit = new AuditLog(() -> "a", InstantSource.system());
         caller = new AccessControl(served, audit, null, false, false).caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
-        tally = new Tally(store, served.replica().overdue(), RANGES);
+        tally = tally(Tally.FEW_KEYS);
     }
 
     @AfterEach
     void close() {
         served.close();
+    }
+
+    private Tally tally(long exactKeys) {
+        return new Tally(store, served.replica().overdue(), RANGES, exactKeys);
     }
 
     private static byte[] key(int number) {
@@ -152,6 +162,7 @@ class KeyCounterTest {
     }
 
     private KeyCount count() {
+        tally.begin(tally.now());
         for (steps = 1; ; steps++) {
             KeyCount count = tally.step();
             if (count != null) {
@@ -166,8 +177,10 @@ class KeyCounterTest {
         assertThat(count.expires()).isCloseTo(truth().expires(), withinPercentage(5));
     }
 
-    @Test
-    void smallCountsAreExactAfterEveryKindOfChange() {
+    @ParameterizedTest
+    @ValueSource(longs = {Tally.SMALL_BYTES, 1500})
+    void smallCountsAreExactAfterEveryKindOfChange(long bytesMax) {
+        tally.limitTo(bytesMax);
         change(0, 10_000, _ -> Action.PUT);
         for (int round = 0; round < Seeds.count(500); round++) {
             int from = random.nextInt(10_000);
@@ -180,8 +193,108 @@ class KeyCounterTest {
             }
             if (random.nextBoolean()) {
                 assertThat(count()).as("round %d", round).isEqualTo(truth());
+                assertThat(tally.sizeBytes()).isBetween(1L, bytesMax);
             }
         }
+    }
+
+    @Test
+    void aCountGivesUpMemoryBetweenAnyTwoSteps() {
+        change(0, 10_000, _ -> Action.PUT);
+        for (int round = 0; round < Seeds.count(300); round++) {
+            for (int i = 0; i < 8; i++) {
+                int from = random.nextInt(10_000);
+                change(
+                        from,
+                        from + 1 + random.nextInt(200),
+                        _ -> Action.values()[random.nextInt(Action.values().length)]);
+            }
+            tally.begin(tally.now());
+            KeyCount count = null;
+            while (count == null) {
+                tally.limitTo(random.nextInt(12) == 0 ? 500 + random.nextInt(4000) : Tally.SMALL_BYTES);
+                count = tally.step();
+            }
+            assertThat(count).as("round %d", round).isEqualTo(truth());
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void aLargeCountIsExactUpToItsLimitAndReadsOnlyTheKeysNearAChange() {
+        tally = tally(300_000);
+        tally.limitTo(1 << 20);
+        change(0, 300_500, i -> i % 7 == 0 ? Action.PUT_LATE : Action.PUT);
+        store.flush();
+        assertThat(count()).isEqualTo(truth());
+
+        change(0, 300_500, i -> i % 30_000 == 1 ? Action.DELETE : Action.NONE);
+        assertThat(count()).isEqualTo(truth());
+        assertThat(steps).isLessThan(12);
+
+        change(300_500, 400_000, _ -> Action.PUT);
+        assertClose();
+        assertThat(tally.sizeBytes()).as("an estimate has no stretches").isZero();
+
+        deleteRange(1000, 101_000);
+        assertThat(count()).isEqualTo(truth());
+    }
+
+    @Test
+    void aCountOfACertainMomentMissesLaterWrites() {
+        ReadPool pool = new ReadPool(disk::add, 100);
+        KeyCounter counter = new KeyCounter(pool, served::nanos);
+        ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, served.nanos() + SOON.toNanos());
+        Reading reading = new Reading(caller, served.replica(), pool, terms, new Reader(true));
+        List<CompletableFuture<KeyCount>> counts = new ArrayList<>();
+        for (int keys = 1000; keys <= 3000; keys += 1000) {
+            change(0, keys, _ -> Action.PUT);
+            counts.add(counter.countNow(reading, RANGES));
+        }
+        deleteRange(0, 3000);
+
+        while (!disk.isEmpty()) {
+            disk.remove().run();
+        }
+
+        assertThat(counts).map(count -> count.resultNow().keys()).containsExactly(1000L, 2000L, 3000L);
+    }
+
+    @Test
+    void theKeysOfSeveralRangesAreOfOneMoment() {
+        change(0, 1, _ -> Action.PUT);
+        List<byte[]> found = new ArrayList<>();
+        class Keys extends Request implements KeysReader {
+            @Override
+            public List<KeyRange> ranges() {
+                return RANGES;
+            }
+
+            @Override
+            public boolean key(byte[] key, Supplier<KeyType> type) {
+                submit(new Write().delete(key).put(KeyCounterTest.key(GAP_END), key));
+                return found.add(key);
+            }
+
+            @Override
+            public void restart() {
+                found.clear();
+            }
+
+            @Override
+            public Runnable end() {
+                return () -> answer = "done";
+            }
+        }
+        Keys keys = new Keys();
+
+        service.keys(caller, 0, new ReadTerms(Consistency.STALE, null, null, served.nanos() + SOON.toNanos()), keys);
+        while (!disk.isEmpty()) {
+            disk.remove().run();
+        }
+
+        assertThat(keys.answer).isEqualTo("done");
+        assertThat(found).containsExactly(key(0));
     }
 
     @Test
@@ -204,9 +317,9 @@ class KeyCounterTest {
     void aCountIsExactAgainAtOneHundredThousandKeys() {
         change(0, 100_500, _ -> Action.PUT);
         assertThat(count()).isEqualTo(new KeyCount(100_000, 0));
-        change(100_500, 100_600, _ -> Action.PUT_LATE);
+        change(100_500, 120_000, i -> i < 100_600 ? Action.PUT_LATE : Action.PUT);
         assertClose();
-        change(0, 101, _ -> Action.DELETE);
+        change(0, 120_000, i -> i < 101 || i >= 100_600 ? Action.DELETE : Action.NONE);
         assertThat(count()).isEqualTo(new KeyCount(99_999, 100));
         change(0, 1, _ -> Action.PUT);
         assertThat(count()).isEqualTo(new KeyCount(100_000, 100));
@@ -224,7 +337,7 @@ class KeyCounterTest {
         change(keys, keys + 1000, i -> i % 100 == 0 ? Action.PUT_LATE : Action.PUT);
         assertClose();
         assertThat(steps).isLessThan(8);
-        tally = new Tally(store, served.replica().overdue(), RANGES);
+        tally = tally(Tally.FEW_KEYS);
         count();
         assertThat(steps).as("a first count skips blocks").isLessThan(keys / 512);
 
@@ -292,6 +405,7 @@ class KeyCounterTest {
         change(0, 120_000, i -> i < 1000 ? Action.PUT_LATE : Action.PUT);
         putForeignDeadlines(20_000);
         KeyCount count = null;
+        tally.begin(tally.now());
         for (steps = 0; count == null; steps++) {
             simulated.clock().advance(Duration.ofSeconds(1));
             change(steps % 10 * 100, steps % 10 * 100 + 100, _ -> Action.PUT_LATE);
@@ -306,6 +420,7 @@ class KeyCounterTest {
         change(0, 120_000, i -> i < 20_000 ? Action.PUT_LATE : Action.PUT);
         String prefix = new String(key(GAP_START), US_ASCII);
         KeyCount count = null;
+        tally.begin(tally.now());
         for (steps = 0; count == null; steps++) {
             assertThat(steps).isLessThan(3000);
             simulated.clock().advance(Duration.ofMillis(1));
@@ -322,15 +437,15 @@ class KeyCounterTest {
     @Test
     void aFailedCountIsNotKept() {
         change(0, 2000, _ -> Action.PUT);
+        tally.begin(tally.now());
         assertThat(tally.step()).isNull();
         store.close();
-        assertThatThrownBy(this::count).isInstanceOf(StoreException.class);
+        assertThatThrownBy(tally::step).isInstanceOf(StoreException.class);
         assertThatThrownBy(this::count).isInstanceOf(StoreException.class);
     }
 
-    private final class Reader implements CountsReader {
+    private final class Reader extends Request implements CountsReader {
         final boolean needsNew;
-        String answer = "";
 
         Reader(boolean needsNew) {
             this.needsNew = needsNew;
@@ -352,6 +467,10 @@ class KeyCounterTest {
         public void counts(List<KeyCount> counts) {
             answer = Long.toString(counts.getFirst().keys());
         }
+    }
+
+    private abstract static class Request implements ReadRequest {
+        String answer = "";
 
         @Override
         public void failed(ServiceException failure) {

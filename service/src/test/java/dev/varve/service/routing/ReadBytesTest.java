@@ -138,12 +138,19 @@ class ReadBytesTest {
     }
 
     private void shardQuestions() {
-        question("snapshot", ShardQuestion.snapshot(reads, Tenant.SYSTEM, RANGES, true, ShardQuestion.UNLOCKED, 2));
-        ShardSnapshot snapshot =
-                new ShardSnapshot(RANGES, served.replica().store().reader().newest(), null, () -> {}, 3, true, 4, 5, 0);
+        question(
+                "snapshot",
+                ShardQuestion.snapshot(
+                        reads, Tenant.SYSTEM, RANGES, ShardSnapshot.Use.SCAN, ShardQuestion.UNLOCKED, 2));
+        ShardSnapshot snapshot = new ShardSnapshot(
+                RANGES, served.replica().store().reader().newest(), null, () -> {}, null, 3, true, 4, 5, 0);
         note("snapshot result", written(out -> snapshot.write(out, LEASE, 0)));
         both("raise", ShardQuestion.raise(RANGES, 2), Empty.EMPTY);
-        both("count", ShardQuestion.count(RANGES), new KeyCount(1, 2));
+        both("count", ShardQuestion.estimate(RANGES), new KeyCount(1, 2));
+        question(
+                "counted snapshot",
+                ShardQuestion.snapshot(reads, Tenant.SYSTEM, RANGES, ShardSnapshot.Use.COUNT, 1, 2));
+        both("count of a snapshot", ShardQuestion.countOf(7), new KeyCount(1, 2));
         SpaceUsage.Child child = new SpaceUsage.Child(ShownKey.of(bytes("n")), true, 4, 5, false);
         both(
                 "space",
