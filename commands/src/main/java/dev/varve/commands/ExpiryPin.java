@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * Other commands that must advance that time wait. The holder of the pin is one of these:
  *
  * <ul>
- * <li>a slow run whose earlier run was dropped because a key expired. A spanning write keeps the pin until its decision;
+ * <li>a slow run whose earlier run was dropped because a key expired. A spanning write keeps it until its decision;
  * <li>the lock of a spanning write whose scan has met a deadline, until it is prepared.
  * </ul>
  *

@@ -221,7 +221,7 @@ final class Overlay {
         return null;
     }
 
-    /** Returns the latest pending write that changes a key of some ranges, or null. Looks at all keys of the overlay. */
+    /** Returns the latest pending write that changes a key of some ranges, or null. Looks at all pending keys. */
     @Nullable
     PendingCommand lastWriteIn(RangeSet ranges) {
         enterDeferred();

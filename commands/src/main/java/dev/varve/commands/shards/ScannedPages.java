@@ -16,8 +16,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the pages of keys that the scans of one run have fetched from other shards, and limits their number. The command
- * has locked their ranges, so a page also serves later scans. Not thread-safe.
+ * Keeps the pages of keys that the scans of one run have fetched from other shards, and limits their number. The
+ * command has locked their ranges, so a page also serves later scans. Not thread-safe.
  */
 final class ScannedPages {
 
