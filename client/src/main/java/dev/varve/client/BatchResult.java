@@ -10,8 +10,7 @@ import tools.jackson.core.ObjectReadContext;
 /**
  * The result of a {@link WriteBatch}.
  *
- * @param revision the revision of the write, which all its keys now have. In a sharded cluster, only the keys of one
- *     shard have it: that of the first condition, if there is one
+ * @param revision the revision of the write, which all its keys now have
  * @param counters the new values of the incremented counters, in the order of the batch
  */
 public record BatchResult(String revision, List<Long> counters) {

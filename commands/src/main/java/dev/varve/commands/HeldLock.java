@@ -56,6 +56,9 @@ final class HeldLock implements Role {
     /** The part of it that the node's budget has granted. */
     long chargedBytes;
 
+    /** The space in the log that a prepared lock has reserved for its finish. */
+    int finishBytes;
+
     /** The earliest deadline of the keys that the lock has shown as present. */
     long earliestLiveMicros = Long.MAX_VALUE;
 

@@ -14,6 +14,7 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.SpaceClaim;
@@ -278,6 +279,7 @@ final class Participant {
     private void prepare(HeldLock lock, Slice slice, Consumer<ShardReply> caller) {
         Proposer log = steps.proposer();
         byte[] row;
+        lock.finishBytes = slice.finishBytes();
         try {
             // The home may have more memory. The memory of the keys covers their deadline rows.
             Slices.requireHeap(steps.state(), slice.frames().length - lock.keyBytes, () -> KeepAdvice.GENERAL);
@@ -285,10 +287,11 @@ final class Participant {
                 throw leader.lacksMemory();
             }
             row = lock.row(slice).encode();
-            if (row.length > Slices.rowBytesMax(steps.state())) {
-                throw ForeignKeys.tooLarge("store", row.length, Slices.rowBytesMax(steps.state()), KeepAdvice.GENERAL);
+            int bytes = Math.max(row.length, lock.finishBytes);
+            if (bytes > Slices.rowBytesMax(steps.state())) {
+                throw ForeignKeys.tooLarge("store", bytes, Slices.rowBytesMax(steps.state()), KeepAdvice.GENERAL);
             }
-            log.reserve(slice.claim(), (long) row.length + slice.frames().length);
+            log.reserve(slice.claim(), (long) row.length + lock.finishBytes);
         } catch (StoreException e) {
             end(lock);
             reply(caller, ShardReply.of(e));
@@ -388,7 +391,8 @@ final class Participant {
         boolean commits = lock.outcome != ShardRequest.Finish.ABORTED;
         SystemRows finish = frames -> {
             if (commits) {
-                lock.slice.addToFinish(frames, lock.outcome);
+                // With origins, a node of 0.6.0 would not find the large strings of the write for its watches.
+                lock.slice.addToFinish(frames, lock.outcome, steps.state().level() >= ClusterLevel.VERSION_0_7);
                 Optional.ofNullable(retiredBy(lock)).ifPresent(retired -> retired.addTo(frames));
             }
             return frames.add(
@@ -542,7 +546,7 @@ final class Participant {
             lock.pieces.unlocked();
         }
         if (prepared.remove(lock)) {
-            steps.proposer().release(lock.slice.frames().length);
+            steps.proposer().release(lock.finishBytes);
         }
         ShardReply answer = reason == null ? new ShardReply.Lost() : ShardReply.of(reason);
         HeldLock.take(lock.callers).forEach(caller -> reply(caller, answer));
@@ -566,7 +570,8 @@ final class Participant {
             keyMemory.charge(Tenant.SYSTEM, lock.keyBytes);
             lock.chargedBytes = lock.keyBytes;
             steps.memory().charge(share(lock), bytesOf(row.slice()));
-            steps.proposer().reserve(SpaceClaim.DELETES, row.slice().frames().length);
+            lock.finishBytes = row.slice().finishBytes();
+            steps.proposer().reserve(SpaceClaim.DELETES, lock.finishBytes);
             enter(lock);
             markPrepared(lock, State.PREPARED, row.slice(), found.revision);
             lock.askedNanos -= ASK_NANOS;

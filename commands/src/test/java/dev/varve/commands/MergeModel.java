@@ -118,7 +118,7 @@ final class MergeModel {
             map.put(
                     frame.key(),
                     new Stored(
-                            revision,
+                            frame.reportedRevision(revision),
                             frame.deadlineMicros(),
                             frame.hasAttributes(),
                             frame.valueLength(),

@@ -13,6 +13,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
@@ -97,6 +98,8 @@ final class SimulatedShards {
     final @Nullable Bug bug;
     final Map<Integer, SimulatedGroup> groups = new TreeMap<>();
     final List<String> violations = new ArrayList<>();
+
+    int level = ClusterLevel.HIGHEST;
 
     /** The commit revision of the last write of each key. */
     final Map<String, Long> commitRevisions = new HashMap<>();

@@ -215,6 +215,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
     }
 
     @Override
+    public int level() {
+        return cluster.level;
+    }
+
+    @Override
     public long heapBytes() {
         return cluster.heapBytes;
     }

@@ -24,6 +24,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -144,6 +145,32 @@ class SpanningWriteTest {
         new ReadLocks(cluster.catalogue, cluster.stamp(), LockMemory.ofHeap(cluster.heapBytes))
                 .lock(Tenant.ANONYMOUS, keys, ranges, Long.MAX_VALUE, (locks, failure) -> locked.complete(locks));
         return cluster.catalogue.await(locked);
+    }
+
+    private long revisionOf(int shard, String key) {
+        return Objects.requireNonNull(leader(shard).store.values.get(bytes(key)))
+                .revision();
+    }
+
+    @Test
+    void eachKeyGetsTheRevisionOfTheAnswerAlsoFromTheNextLeader() {
+        cluster.dropped = (_, request) -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask;
+        long revision = write(puts("a", "h", "q")).committed;
+        cluster.group(3).elect();
+        cluster.dropped = (_, _) -> false;
+        cluster.runFor(3000);
+
+        assertThat(List.of(revisionOf(1, "a"), revisionOf(2, "h"), revisionOf(3, "q")))
+                .containsOnly(revision);
+    }
+
+    @Test
+    void belowLevelTenAFinishGivesItsKeysItsOwnRevision() {
+        cluster.level = ClusterLevel.BASE;
+
+        long revision = write(puts("a", "h")).committed;
+
+        assertThat(revisionOf(2, "h")).isGreaterThan(revision);
     }
 
     private static void fill(KeyView view, String key, int count, int valueBytes) {

@@ -168,26 +168,24 @@ class ShardedWritesTest {
     }
 
     @Test
-    void aBatchOverThreeShardsIsAtomicAndItsRevisionIsTheTagOnlyInItsHome() throws IOException {
+    void aBatchOverThreeShardsIsAtomicAndItsRevisionIsTheTagOfEachKey() throws IOException {
         Answer made = call("POST /v1/batch", batch("", puts("1", "h-batch", "a-batch", "q-batch")));
         String token = made.text().replaceAll("(?s).*\"revision\":\"([^\"]*)\".*", "$1");
         assertThat(values("a-batch", "h-batch", "q-batch")).containsOnly("1");
+        for (String key : List.of("a-batch", "h-batch", "q-batch")) {
+            assertThat(call("GET /v1/key?key=" + key, "").header("etag")).isEqualTo('"' + token + '"');
+        }
 
-        Answer refused = call(
-                "POST /v1/batch",
-                batch(
-                        "{'key':'h-batch','revision':'" + token + "'},{'key':'q-batch','revision':'" + token + "'}",
-                        puts("2", "a-batch", "h-batch", "q-batch")));
-        assertThat(refused.status()).isEqualTo(412);
-        assertThat(refused.text()).contains("\"condition\":1");
-        assertThat(values("a-batch", "h-batch", "q-batch")).containsOnly("1");
-
-        String tag = refused.header("etag").replace("\"", "");
-        String conditions = "{'key':'h-batch','revision':'" + token + "'},{'key':'q-batch','revision':'" + tag + "'}";
-        assertThat(call("POST /v1/batch", batch(conditions, puts("3", "a-batch", "q-batch")))
+        String conditions =
+                "{'key':'h-batch','revision':'" + token + "'},{'key':'q-batch','revision':'" + token + "'}";
+        assertThat(call("POST /v1/batch", batch(conditions, puts("2", "a-batch", "q-batch")))
                         .status())
                 .isEqualTo(200);
-        assertThat(values("a-batch", "h-batch", "q-batch")).containsExactly("3", "1", "3");
+
+        Answer refused = call("POST /v1/batch", batch(conditions, puts("3", "a-batch", "h-batch", "q-batch")));
+        assertThat(refused.status()).isEqualTo(412);
+        assertThat(refused.text()).contains("\"condition\":1");
+        assertThat(values("a-batch", "h-batch", "q-batch")).containsExactly("2", "1", "2");
     }
 
     @Test

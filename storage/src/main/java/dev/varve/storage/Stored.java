@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A key or a row as it is stored: see {@link StoredKeys}.
  *
- * @param revision the revision of the write that set it; that of its first shard if a merge has copied it
+ * @param revision the revision of the write that set it; its origin, if it has one
  * @param deadlineMicros the deadline of the key in microseconds since 1970, or 0 if it has none
  * @param isHead true if the key holds a collection. Its value is then the attributes and the head
  * @param length the length of the value in bytes

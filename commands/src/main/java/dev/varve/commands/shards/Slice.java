@@ -58,20 +58,43 @@ public record Slice(byte[] frames, boolean shrinks) {
         return record.frames() == 0 ? record : record.fillWrite();
     }
 
-    /** Adds the changes to the record of a finish, with their commit revisions. */
-    public FrameEncoder addToFinish(FrameEncoder record, long decision) {
-        record.expect(frames.length);
+    /**
+     * Adds the changes to the record of a finish, with their commit revisions.
+     *
+     * @param withOrigins whether each key gets its commit revision as its origin, which clients see
+     */
+    public FrameEncoder addToFinish(FrameEncoder record, long decision, boolean withOrigins) {
+        record.expect(finishBytes());
+        long[] commitRevision = {decision};
         forEach(ByteBuffer.wrap(frames), frame -> {
             if (frame.kind() == FrameKind.STEP) {
                 if (frame.offset() > 0) {
                     record.nextWrite();
                 }
-                CommitRevision.add(record, decision - frame.payload().getLong(frame.valueOffset()));
+                commitRevision[0] = decision - frame.payload().getLong(frame.valueOffset());
+                CommitRevision.add(record, commitRevision[0]);
+                return;
+            } else if (frame.offset() == 0) {
+                CommitRevision.add(record, decision);
+            }
+            if (withOrigins && putsKey(frame)) {
+                record.put(false, frame, commitRevision[0]);
             } else {
-                copy(frame, frame.offset() == 0 ? CommitRevision.add(record, decision) : record);
+                copy(frame, record);
             }
         });
         return frames.length == 0 ? CommitRevision.add(record, decision) : record;
+    }
+
+    /** Returns the size of the changes with their origins. */
+    public int finishBytes() {
+        int[] bytes = {frames.length};
+        forEach(ByteBuffer.wrap(frames), frame -> bytes[0] += putsKey(frame) ? Long.BYTES : 0);
+        return bytes[0];
+    }
+
+    private static boolean putsKey(FrameCursor frame) {
+        return frame.kind() == FrameKind.PUT && frame.keyspace() == Frames.USER;
     }
 
     /** Returns how much of the reserve for deletes the changes may use. */

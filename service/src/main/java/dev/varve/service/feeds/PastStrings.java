@@ -105,7 +105,7 @@ public final class PastStrings {
             }
             StoredKeys keys = StoredKeys.of(past);
             Stored stored = keys.key(key, -1, false);
-            Head head = stored != null && stored.revision() == revision ? Head.of(stored) : null;
+            Head head = stored == null ? null : Head.of(stored);
             return head == null || !head.isChunked()
                     ? null
                     : new ChunkedString(KeyRows.reading(keys, key, head)).read(offset, length);

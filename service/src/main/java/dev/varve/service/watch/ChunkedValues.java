@@ -287,7 +287,8 @@ final class ChunkedValues {
         @Override
         public void results(List<Result> results) {
             byte[] value = results.getLast().value();
-            if (value != null && results.getFirst().number() == wanted.revision()) {
+            long revision = results.getFirst().number(); // Below level 10, a finish gives keys its own revision.
+            if (value != null && (revision == commitRevision || revision == wanted.revision())) {
                 end(value);
             } else {
                 tryAgain();

@@ -96,6 +96,11 @@ public final class FrameEncoder {
 
     /** Adds the put at which a cursor stands, without a further copy of its value. The cursor must be on an array. */
     public FrameEncoder put(boolean first, FrameCursor put) {
+        return put(first, put, put.origin());
+    }
+
+    /** Like {@link #put(boolean, FrameCursor)}, with another origin. */
+    public FrameEncoder put(boolean first, FrameCursor put, long origin) {
         ByteBuffer source = put.payload();
         return add(
                 FrameKind.PUT,
@@ -106,7 +111,7 @@ public final class FrameEncoder {
                 source.arrayOffset() + put.valueOffset(),
                 put.valueLength(),
                 put.deadlineMicros(),
-                put.origin());
+                origin);
     }
 
     private FrameEncoder add(

@@ -40,8 +40,8 @@ public final class Frames {
     /** The flags of a put that its writer chooses, and that stay with the value wherever it is stored. */
     public static final int MARKS = ATTRIBUTES | INDEXED;
     /**
-     * Flag of a put that was copied from another shard. Its <em>origin</em> is the revision that it had there. Clients
-     * see the origin as the revision of the value. It is greater than 0, and may exceed the real revision.
+     * Flag of a put whose revision, as clients see it, comes from another shard. This <em>origin</em> is the commit
+     * revision of a finish, or the revision before a merge. It is greater than 0, and may exceed the real revision.
      */
     public static final int ORIGIN = 64;
     /** Position of the codec's lowest bit in the flags. */

@@ -91,7 +91,7 @@ final class PartSequence {
     }
 
     /**
-     * Returns whether the collection has one part. Only such a part may share a batch: in a sharded cluster, the
+     * Returns whether the collection has one part. Only such a part may share a batch: with shards below level 10, the
      * revision of a batch is not that of all its keys.
      */
     synchronized boolean isSingle() {
