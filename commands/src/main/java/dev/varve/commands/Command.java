@@ -122,6 +122,8 @@ public record Command(
             bytes += condition.key().length;
             if (condition instanceof Condition.ValueIs valueIs) {
                 bytes += valueIs.value().length;
+            } else if (rangeOf(condition) instanceof KeyRange(var _, byte[] end) && end != null) {
+                bytes += end.length;
             }
         }
         for (int i = 0; i < operations.size(); i++) {
@@ -234,7 +236,8 @@ public record Command(
     /** Returns whether a shard is the home of this command, and has all keys and ranges that it names. */
     public boolean liesIn(Descriptor shard) {
         for (int i = 0; i < conditions.size(); i++) {
-            if (!shard.has(conditions.get(i).key())) {
+            KeyRange range = rangeOf(conditions.get(i));
+            if (!shard.has(conditions.get(i).key()) || (range != null && !shard.has(range))) {
                 return false;
             }
         }
@@ -290,6 +293,28 @@ public record Command(
             }
         }
         return ranges;
+    }
+
+    /** Returns the {@link #ranges}, and those of the conditions. No other write changes them while the command runs. */
+    public List<KeyRange> heldRanges() {
+        List<KeyRange> ranges = ranges();
+        for (int i = 0; i < conditions.size(); i++) {
+            KeyRange range = rangeOf(conditions.get(i));
+            if (range != null) {
+                ranges = ranges.isEmpty() ? new ArrayList<>() : ranges;
+                ranges.add(range);
+            }
+        }
+        return ranges;
+    }
+
+    /** Returns the range of a condition on several keys, or null. */
+    static @Nullable KeyRange rangeOf(Condition condition) {
+        return condition instanceof Condition.Unchanged since
+                        && !since.isOfKey()
+                        && !since.range().isEmpty()
+                ? since.range()
+                : null;
     }
 
     /** Returns the ranges that a batch deletes. */

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Checks whether a user may send a command. Every key that the command names needs the right to write, those of its
- * conditions too. Keys that a transaction only reads or watches need the right to read, as in Redis.
+ * conditions too. Keys that a transaction only reads or watches need the right to read, as in Redis. So do
+ * those of a {@link Condition.Unchanged}.
  */
 public final class CommandRights {
 
@@ -34,8 +35,12 @@ public final class CommandRights {
         Right.Kind ofCondition = command.onFailure() == Command.OnFailure.ABORT ? Right.Kind.WRITE : Right.Kind.READ;
         for (int i = 0; i < command.conditions().size(); i++) {
             Condition condition = command.conditions().get(i);
-            if (!user.may(ofCondition, condition.key())) {
-                return refusal(user, ofCondition, condition.key());
+            Right.Kind needed = condition instanceof Condition.Unchanged ? Right.Kind.READ : ofCondition;
+            KeyRange range = Command.rangeOf(condition);
+            if (range != null && !user.may(needed, range)) {
+                return notAllowed(user, "read all keys of the range from \"" + shown(condition.key()) + "\"");
+            } else if (!user.may(needed, condition.key())) {
+                return refusal(user, needed, condition.key());
             }
         }
         for (int i = 0; i < command.changes().mutations().size(); i++) {

@@ -195,6 +195,9 @@ final class Decider {
         if (effects == null) {
             PendingCommand basis =
                     PendingCommand.later(prior.basis, prior.latestExpiredMicros > 0 ? expiryTimeWrite : null);
+            if (prior.expiries != null && run.answer instanceof Outcome.ConditionFailed) {
+                basis = logExpiries(prior.expiries) == null ? lastWrite : basis; // The retry must not meet these keys.
+            }
             outbox.answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), basis);
             waiting.dequeue(pending);
         } else if (!isRefused(pending, logExpiries(prior.expiries)) && hasRoom(pending, effects)) {

@@ -5,6 +5,7 @@ import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.shards.SentPieces;
 import dev.varve.commands.shards.Setback;
+import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
@@ -99,6 +100,11 @@ final class ForeignKeys {
         return home.has(part)
                 ? own.keys(part, Order.ASCENDING, false)
                 : remote().scan(part, () -> prior.hold(prior.readBytes));
+    }
+
+    /** See {@link RemoteKeys#countUnchanged}. */
+    int countUnchanged(List<ShardRequest.Since> questions) {
+        return remote().countUnchanged(questions);
     }
 
     // ---- Large writes ----

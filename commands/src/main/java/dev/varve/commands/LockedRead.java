@@ -160,6 +160,15 @@ final class LockedRead implements Operation, Role {
         new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
     }
 
+    static void check(ShardLeader leader, HeldLock lock, ShardRequest.Check check, Consumer<ShardReply> caller) {
+        Function<WriteView, ShardReply> reading = view -> {
+            UnchangedCheck unchanged = new UnchangedCheck(view.prior());
+            return new ShardReply.Done(
+                    check.questions().stream().takeWhile(unchanged::holds).count());
+        };
+        new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
+    }
+
     static void scan(ShardLeader leader, @Nullable HeldLock lock, ShardRequest.Scan scan, Consumer<ShardReply> caller) {
         Function<WriteView, ShardReply> reading = view -> {
             view.prior().needThread();

@@ -29,7 +29,7 @@ public sealed interface Outcome {
      * A condition did not hold, and nothing was changed.
      *
      * @param condition the index of the first condition that did not hold
-     * @param keyRevision the committed revision of its key, or 0 if the key does not exist
+     * @param keyRevision the committed revision of its {@linkplain Condition#key key}, or 0 if the key does not exist
      */
     record ConditionFailed(int condition, long keyRevision) implements Outcome {}
 

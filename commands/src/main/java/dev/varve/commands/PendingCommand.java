@@ -227,7 +227,7 @@ final class PendingCommand implements WriteCallback {
         this.callback = callback;
         this.sizeBytes = command.sizeBytes();
         this.deletable = command.ranges();
-        this.ranges = deletable;
+        this.ranges = command.conditions().isEmpty() ? deletable : command.heldRanges();
         this.note = note;
         this.usersRevision = command.sender().usersRevision();
         this.quotas = state.quotas();

@@ -137,6 +137,10 @@ public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal
                 case Condition.Absent is -> add(digest, "Absent", is.key());
                 case Condition.RevisionIs is -> add(digest, "RevisionIs", is.key(), bytes(is.revision()));
                 case Condition.ValueIs is -> add(digest, "ValueIs", is.key(), is.value());
+                case Condition.Unchanged is -> {
+                    add(digest, "Unchanged", is.key(), bytes(is.revision()));
+                    add(digest, is.range().end());
+                }
             }
         }
         for (Mutation mutation : command.changes().mutations()) {

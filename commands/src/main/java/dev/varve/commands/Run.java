@@ -56,6 +56,9 @@ final class Run {
 
     private @Nullable RequestRecord note;
 
+    /** Null until a condition needs it. */
+    private @Nullable UnchangedCheck unchanged;
+
     @Nullable
     Effects effects;
 
@@ -194,19 +197,22 @@ final class Run {
     // ---- The conditions ----
 
     private boolean conditionsHold() {
-        for (int i = 0; i < command.conditions().size(); i++) {
-            Condition condition = command.conditions().get(i);
-            PriorState.Key key =
-                    prior.key(condition.key(), condition instanceof Condition.ValueIs ? Need.VALUE : Need.VERSION);
-            if (!holds(condition, key)) {
-                refuse(i, key);
-                return false;
-            }
+        List<Condition> conditions = command.conditions();
+        int held = 0;
+        while (held < conditions.size() && mayHold(held, conditions.get(held))) {
+            held++;
         }
-        return true;
+        int elsewhere = unchanged == null ? -1 : unchanged.firstChangedElsewhere();
+        held = elsewhere < 0 ? held : elsewhere;
+        if (held < conditions.size()) {
+            refuse(held, prior.key(conditions.get(held).key(), Need.VERSION));
+        }
+        return held == conditions.size();
     }
 
-    private boolean holds(Condition condition, PriorState.Key key) {
+    private boolean mayHold(int index, Condition condition) {
+        PriorState.Key key =
+                prior.key(condition.key(), condition instanceof Condition.ValueIs ? Need.VALUE : Need.VERSION);
         return switch (condition) {
             case Condition.Exists _ -> key.exists;
             case Condition.Absent _ -> !key.exists;
@@ -221,6 +227,10 @@ final class Run {
                     prior.requireCommitted(key);
                 }
                 yield key.exists && key.committedRevision() == is.revision();
+            }
+            case Condition.Unchanged is -> {
+                unchanged = unchanged == null ? new UnchangedCheck(prior) : unchanged;
+                yield unchanged.mayHold(index, is, key);
             }
         };
     }

@@ -140,6 +140,9 @@ public final class ShardLeader {
                 case ShardRequest.Walk walk ->
                     participant.withLock(
                             walk.attempt(), walk.lock(), caller, lock -> LockedRead.walk(this, lock, walk, caller));
+                case ShardRequest.Check check ->
+                    participant.withLock(
+                            check.attempt(), check.lock(), caller, lock -> LockedRead.check(this, lock, check, caller));
                 case ShardRequest.Piece piece ->
                     participant.withLock(
                             piece.attempt(),

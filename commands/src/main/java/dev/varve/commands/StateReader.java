@@ -19,6 +19,7 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.versions.RecentDeletes;
 import dev.varve.storage.versions.RowOwners;
 import java.util.List;
 import java.util.function.Consumer;
@@ -57,6 +58,11 @@ public interface StateReader {
 
     /** Returns false if a key is certainly as it was at a revision. Never waits. */
     default boolean mayHaveChanged(byte[] key, long revision) {
+        return true;
+    }
+
+    /** See {@link RecentDeletes#mayHave}. Never waits. */
+    default boolean mayHaveDeleted(KeyRange range, long after, Runnable beforePage) {
         return true;
     }
 

@@ -122,6 +122,11 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public boolean mayHaveDeleted(KeyRange range, long after, Runnable beforePage) {
+        return state.recentDeletes().mayHave(range.start(), range.end(), after, beforePage);
+    }
+
+    @Override
     public long indexedKeyCount() {
         long now = clusterMicros();
         DoubleAdder count = new DoubleAdder();

@@ -111,6 +111,12 @@ public final class Write {
         return this;
     }
 
+    /** Adds any condition. */
+    public Write onlyIf(Condition condition) {
+        conditions = with(conditions, condition);
+        return this;
+    }
+
     /** Reports the waits of the command, if this node decides it. */
     public Write observedBy(WaitObserver waits) {
         observer = waits;
@@ -136,11 +142,6 @@ public final class Write {
     public Command command(Sender sender) {
         return new Command(
                 conditions, changes, operations, onFailure, resultBytesMax, null, sender, null, observer, steps);
-    }
-
-    private Write onlyIf(Condition condition) {
-        conditions = with(conditions, condition);
-        return this;
     }
 
     /** Adds to a list that usually has one element. */

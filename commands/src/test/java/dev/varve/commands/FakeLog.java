@@ -29,6 +29,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -122,6 +123,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     private final TreeMap<byte[], Boolean> cold = new TreeMap<>(Arrays::compareUnsigned);
     private final TreeMap<byte[], Long> deadlines = new TreeMap<>(Arrays::compareUnsigned);
     private final TreeMap<byte[], Entry> notes = new TreeMap<>(Arrays::compareUnsigned);
+
+    /** The revision of the last delete of each key or range. */
+    private final Map<KeyRange, Long> deletes = new HashMap<>();
 
     /** Whether the rows of remembered requests must be read from disk. */
     boolean coldNotes;
@@ -412,8 +416,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
                         heads.add(put.key());
                     }
                 }
-                case Mutation.Delete delete -> state.remove(delete.key());
+                case Mutation.Delete delete -> delete(delete.key());
                 case Mutation.DeleteRange delete -> {
+                    deletes.put(delete.range(), revision);
                     state.keySet().removeIf(delete.range()::contains);
                     rows.keySet().removeIf(row -> delete.range().contains(RowKeys.key(row)));
                 }
@@ -431,6 +436,17 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
         applied.add(new Applied(next.callback, revision));
         whenApplied.run();
         return true;
+    }
+
+    private void delete(byte[] key) {
+        state.remove(key);
+        deletes.put(KeyRange.closed(key, key), revision);
+    }
+
+    @Override
+    public boolean mayHaveDeleted(KeyRange range, long after, Runnable beforePage) {
+        return deletes.entrySet().stream()
+                .anyMatch(delete -> delete.getValue() > after && delete.getKey().overlaps(range));
     }
 
     private void applyCollectionRows(FrameEncoder frames) {
@@ -460,7 +476,7 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
                 byte[] key = frame.key();
                 if (frame.keyspace() == Frames.USER) {
                     ended.add(new Ended(key, revision, frame.deadlineMicros()));
-                    state.remove(key);
+                    delete(key);
                 } else if (frame.kind() == FrameKind.PUT) {
                     notes.put(key, new Entry(key, frame.value(), revision));
                 } else if (frame.kind() == FrameKind.DELETE) {

@@ -323,6 +323,7 @@ final class SequencerModel {
                     case Condition.Absent _ -> key == null;
                     case Condition.RevisionIs is -> key != null && key.revision == is.revision();
                     case Condition.ValueIs is -> key != null && key.value.equals(text(is.value()));
+                    case Condition.Unchanged _ -> throw new AssertionError("the model has one state at a time");
                 };
                 if (!holds) {
                     return i + " at " + revision(condition.key());

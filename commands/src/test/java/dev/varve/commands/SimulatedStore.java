@@ -24,7 +24,9 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.versions.RecentDeletes;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -56,6 +58,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
     private final Set<byte[]> indexed = new TreeSet<>(Arrays::compareUnsigned);
 
     final PreparedKeys prepared = new PreparedKeys(() -> 0);
+    private final RecentDeletes deletes = new RecentDeletes(0, 2);
     final RecentWrites recentWrites;
 
     /** The messages as {@code channel=text}, and the expiries as {@code expired=key}. */
@@ -75,6 +78,9 @@ final class SimulatedStore implements StateReader, StoredKeys {
     private int applied;
     private long revision;
 
+    /** The revision of the split that has created the shard. A real store knows no earlier delete. */
+    private long openedRevision;
+
     /** The time that a read from disk takes. */
     long diskMillis;
 
@@ -84,7 +90,8 @@ final class SimulatedStore implements StateReader, StoredKeys {
         this.recentWrites = new RecentWrites(
                 cluster.stamp(),
                 cluster.bug == Bug.ROUND_TWO_IGNORES_PREPARES ? new PreparedKeys(() -> 0) : prepared,
-                cluster.bug == Bug.ROUND_TWO_IGNORES_A_SPLIT ? () -> Descriptor.UNSHARDED : this::descriptor);
+                cluster.bug == Bug.ROUND_TWO_IGNORES_A_SPLIT ? () -> Descriptor.UNSHARDED : this::descriptor,
+                deletes);
     }
 
     /** Applies all committed entries. */
@@ -99,11 +106,9 @@ final class SimulatedStore implements StateReader, StoredKeys {
 
     private void apply(FrameCursor frame) {
         prepared.applying(frame);
-        if (frame.keyspace() == Frames.USER
-                && ((frame.kind() == FrameKind.DELETE && cluster.bug != Bug.ROUND_TWO_IGNORES_DELETES)
-                        || (frame.kind() == FrameKind.RANGE_DELETE
-                                && cluster.bug != Bug.ROUND_TWO_IGNORES_RANGE_DELETES))) {
-            recentWrites.deleting(frame, revision);
+        if (!(frame.kind() == FrameKind.DELETE && cluster.bug == Bug.ROUND_TWO_IGNORES_DELETES)
+                && !(frame.kind() == FrameKind.RANGE_DELETE && cluster.bug == Bug.ROUND_TWO_IGNORES_RANGE_DELETES)) {
+            deletes.applying(frame, revision);
         }
         byte[] key = frame.key();
         NavigableMap<byte[], Stored> map =
@@ -136,7 +141,12 @@ final class SimulatedStore implements StateReader, StoredKeys {
                     rows.keySet().removeIf(row -> range.contains(RowKeys.key(row)));
                 }
             }
-            case FrameKind.MESSAGE -> events.add(new String(key, UTF_8) + "=" + new String(frame.value(), UTF_8));
+            case FrameKind.MESSAGE -> {
+                byte[] channel = frame.keyspace() == Frames.SCOPED_CHANNELS ? ScopedChannel.channel(key) : key;
+                events.add(new String(channel, UTF_8) + "=" + new String(frame.value(), UTF_8));
+            }
+            case FrameKind.SPLIT ->
+                openedRevision = frame.payload().getInt(frame.valueOffset()) == group.id ? revision : openedRevision;
             default -> {}
         }
     }
@@ -212,6 +222,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
     @Override
     public Allocator allocator() {
         return cluster.allocator;
+    }
+
+    @Override
+    public boolean mayHaveDeleted(KeyRange range, long after, Runnable beforePage) {
+        return after < openedRevision || deletes.mayHave(range.start(), range.end(), after, beforePage);
     }
 
     @Override

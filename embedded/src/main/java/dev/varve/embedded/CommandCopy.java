@@ -76,6 +76,8 @@ final class CommandCopy {
             case Condition.Absent _ -> new Condition.Absent(key);
             case Condition.RevisionIs is -> new Condition.RevisionIs(key, is.revision());
             case Condition.ValueIs is -> new Condition.ValueIs(key, is.value());
+            case Condition.Unchanged is ->
+                new Condition.Unchanged(new KeyRange(key, copy(is.range().end())), is.revision());
         };
     }
 

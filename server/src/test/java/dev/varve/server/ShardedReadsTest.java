@@ -444,6 +444,15 @@ class ShardedReadsTest {
                     assertThat(client.call("EVAL", "return redis.call('get', ARGV[1])", "1", "f/a", key))
                             .startsWith("-NOPERM");
                 }
+                assertThat(client.call("WATCH", "f/a", "q/1")).startsWith("-NOPERM");
+                for (String visited : List.of("z1", "z2")) {
+                    assertThat(client.call("WATCH", "f/a", "f/none", "z2")).isEqualTo("+OK");
+                    redis(node, "MSET", "a-visit", "1", visited, "1");
+                    redis(node, "DEL", "a-visit", visited);
+                    client.call("MULTI");
+                    client.call("GET", "z");
+                    assertThat(client.call("EXEC")).isEqualTo(visited.equals("z1") ? "*1 $1 z" : "*-1");
+                }
                 assertThat(client.call("KEYS", "*")).isEqualTo(array(readable));
                 assertThat(client.call("DBSIZE")).isEqualTo(":5");
             }

@@ -176,8 +176,7 @@ class ShardedWritesTest {
             assertThat(call("GET /v1/key?key=" + key, "").header("etag")).isEqualTo('"' + token + '"');
         }
 
-        String conditions =
-                "{'key':'h-batch','revision':'" + token + "'},{'key':'q-batch','revision':'" + token + "'}";
+        String conditions = "{'key':'h-batch','revision':'" + token + "'},{'key':'q-batch','revision':'" + token + "'}";
         assertThat(call("POST /v1/batch", batch(conditions, puts("2", "a-batch", "q-batch")))
                         .status())
                 .isEqualTo(200);

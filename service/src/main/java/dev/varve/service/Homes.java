@@ -98,7 +98,7 @@ public final class Homes {
         }
         Command command = write.command(Sender.SYSTEM);
         byte[] home = command.homeKey();
-        return !command.ranges().isEmpty()
+        return !command.heldRanges().isEmpty()
                 || command.sizeBytes() > ForwardingTurns.FREE_BYTES
                 || command.keys().stream().anyMatch(key -> !Arrays.equals(key, home));
     }

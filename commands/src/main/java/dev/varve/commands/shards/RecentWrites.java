@@ -3,65 +3,38 @@ package dev.varve.commands.shards;
 import dev.varve.commands.shards.TwoRounds.Mark;
 import dev.varve.commands.shards.TwoRounds.Shown;
 import dev.varve.commands.shards.TwoRounds.Wanted;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
-import dev.varve.storage.format.FrameCursor;
-import dev.varve.storage.format.FrameKind;
-import java.nio.ByteBuffer;
+import dev.varve.storage.versions.RecentDeletes;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The answers of one replica to the {@link TwoRounds} of reads. A key that exists has the revision of its last write in
- * the index. An absent key has none, so a fixed table keeps the revisions of deletes by the hash of the key. The table
- * errs only towards "changed".
- *
- * <p>Thread-safe. A delete enters the table before it becomes visible, so a reader looks at the table last.
+ * the index. An absent key has none, so the {@link RecentDeletes} answer for it. Thread-safe.
  */
 public final class RecentWrites {
-
-    /** The table takes 32 KiB. */
-    private static final int SLOT_BITS = 12;
 
     private final long id;
     private final PreparedKeys prepared;
     private final Supplier<Descriptor> descriptor;
-    private final AtomicLongArray deletes = new AtomicLongArray(1 << SLOT_BITS);
-
-    /** The revision of the last range delete. It counts as a delete of every absent key. */
-    private volatile long rangeDeleted;
+    private final RecentDeletes deletes;
 
     /**
      * Creates the object for a store that has just been opened.
      *
      * @param id a random number. It keeps this object from judging what another store has shown
      */
-    public RecentWrites(long id, PreparedKeys prepared, Supplier<Descriptor> descriptor) {
+    @SuppressWarnings("exports") // The versions are exported only to some modules.
+    public RecentWrites(long id, PreparedKeys prepared, Supplier<Descriptor> descriptor, RecentDeletes deletes) {
+        this.deletes = deletes;
         this.id = id;
         this.prepared = prepared;
         this.descriptor = descriptor;
-    }
-
-    /** Notes a delete or range delete of users' keys that is about to be applied. One thread at a time. */
-    @SuppressWarnings("exports") // FrameCursor is exported only to some modules.
-    public void deleting(FrameCursor frame, long revision) {
-        if (frame.kind() == FrameKind.RANGE_DELETE) {
-            rangeDeleted = revision;
-        } else {
-            deletes.set(slot(frame.payload(), frame.keyOffset(), frame.keyLength()), revision);
-        }
-    }
-
-    private static int slot(ByteBuffer bytes, int offset, int length) {
-        long hash = length;
-        for (int i = 0; i < length; i++) {
-            hash = (Long.rotateLeft(hash, 5) ^ bytes.get(offset + i)) * 0x9e3779b97f4a7c15L;
-        }
-        return (int) (hash >>> (Long.SIZE - SLOT_BITS));
     }
 
     /**
@@ -116,6 +89,6 @@ public final class RecentWrites {
         Stored stored = newest.find(key, false);
         return stored != null
                 ? stored.revision() > since
-                : rangeDeleted > since || deletes.get(slot(ByteBuffer.wrap(key), 0, key.length)) > since;
+                : deletes.mayHave(key, KeyRange.successor(key), since, () -> {});
     }
 }

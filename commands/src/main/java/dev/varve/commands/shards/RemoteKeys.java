@@ -2,6 +2,7 @@ package dev.varve.commands.shards;
 
 import dev.varve.commands.shards.ShardReply.Entries;
 import dev.varve.commands.shards.ShardReply.Locked;
+import dev.varve.commands.shards.ShardRequest.Since;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -164,6 +166,41 @@ public final class RemoteKeys implements StoredKeys {
         List<LockSet.Piece> pieces = locks.pieces(range);
         requireLocks();
         return new RemoteCursor(pieces, descending, pages, key -> key(key, Integer.MAX_VALUE, false));
+    }
+
+    /** Returns how many questions about locked keys have the answer yes, up to the first no. */
+    public int countUnchanged(List<Since> questions) {
+        requireLocks();
+        int held = questions.size();
+        for (Locked lock : locks.shards()) {
+            List<Integer> own = IntStream.range(0, held)
+                    .filter(i ->
+                            lock.descriptor().range().overlaps(questions.get(i).range()))
+                    .boxed()
+                    .toList();
+            for (List<Integer> sent :
+                    Since.inMessages(own, i -> questions.get(i).range())) {
+                int count =
+                        countUnchanged(lock, sent.stream().map(questions::get).toList());
+                if (count < sent.size()) {
+                    held = sent.get(count);
+                    break;
+                }
+            }
+        }
+        return held;
+    }
+
+    private int countUnchanged(Locked lock, List<Since> questions) {
+        Descriptor shard = lock.descriptor();
+        List<Since> clipped = questions.stream()
+                .map(each -> new Since(shard.clip(each.range()), each.revision(), each.isAbsent()))
+                .toList();
+        ShardReply reply = locks.ask(shard.id(), new ShardRequest.Check(locks.attempt, lock.lock(), clipped));
+        if (reply instanceof ShardReply.Done(long count)) {
+            return (int) Math.min(count, questions.size());
+        }
+        throw failure(locks.note(shard.id(), reply));
     }
 
     private Entries ask(int shard, ShardRequest request) {

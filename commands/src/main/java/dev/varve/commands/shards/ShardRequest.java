@@ -3,7 +3,9 @@ package dev.varve.commands.shards;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.ClusterLevel;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,6 +79,39 @@ public sealed interface ShardRequest {
 
         public Scan(Tenant tenant, KeyRange range, boolean descending, int itemsMax) {
             this(tenant, range, descending, itemsMax, null);
+        }
+    }
+
+    /**
+     * Asks whether locked keys are unchanged. The number in the reply {@code Done} says how many of the questions have
+     * the answer yes, up to the first no. Needs level 10.
+     */
+    record Check(AttemptId attempt, LockId lock, List<Since> questions) implements ShardRequest {}
+
+    /**
+     * The question whether no key of a range was put or deleted after a revision, and none has expired.
+     *
+     * @param isAbsent whether the range is one key, which the lock has shown as absent
+     */
+    record Since(KeyRange range, long revision, boolean isAbsent) {
+
+        private static final int MESSAGE_BYTES = 256 << 10;
+        private static final int ITEM_BYTES = 32;
+
+        /** Cuts questions about ranges into runs that fit into one message each. */
+        public static <T> List<List<T>> inMessages(List<T> questions, Function<T, KeyRange> rangeOf) {
+            List<List<T>> messages = new ArrayList<>();
+            long bytes = 0;
+            for (int from = 0, to = 1; to <= questions.size(); to++) {
+                KeyRange range = rangeOf.apply(questions.get(to - 1));
+                bytes += ITEM_BYTES + Descriptor.start(range).length + (range.end() == null ? 0 : range.end().length);
+                if (bytes >= MESSAGE_BYTES || to == questions.size()) {
+                    messages.add(questions.subList(from, to));
+                    from = to;
+                    bytes = 0;
+                }
+            }
+            return messages;
         }
     }
 

@@ -50,10 +50,8 @@ public final class ShardView {
         this.descriptorKey = Descriptor.key(state.shard());
         this.recentWrites = state.shard() == Descriptor.ROOT
                 ? null
-                : new RecentWrites(state.environment().random().nextLong(), prepared, this::descriptor);
-        if (recentWrites != null) {
-            state.listenToDeletes(recentWrites::deleting);
-        }
+                : new RecentWrites(
+                        state.environment().random().nextLong(), prepared, this::descriptor, state.recentDeletes());
         state.listenToSystem(new Listener());
         if (state.isSharded()) {
             load();

@@ -70,7 +70,7 @@ final class Overtaking {
     private static boolean reachesBeyondKeys(Command command) {
         return command.users() != null
                 || command.deletesAll()
-                || !command.ranges().isEmpty();
+                || !command.heldRanges().isEmpty();
     }
 
     private static int hash(byte[] key) {

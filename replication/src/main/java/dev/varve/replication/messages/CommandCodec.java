@@ -12,6 +12,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
@@ -28,6 +29,8 @@ public final class CommandCodec {
     private static final int ABSENT = 2;
     private static final int REVISION_IS = 3;
     private static final int VALUE_IS = 4;
+    private static final int KEY_UNCHANGED = 5;
+    private static final int RANGE_UNCHANGED = 6;
     private static final int PUT = 1;
     private static final int DELETE = 2;
     private static final int DELETE_RANGE = 3;
@@ -80,6 +83,13 @@ public final class CommandCodec {
                     out.u8(REVISION_IS).shortBytes(is.key()).i64(is.revision());
                 case Condition.ValueIs is ->
                     out.u8(VALUE_IS).shortBytes(is.key()).longBytes(is.value());
+                case Condition.Unchanged is
+                when is.isOfKey() -> out.u8(KEY_UNCHANGED).shortBytes(is.key()).i64(is.revision());
+                case Condition.Unchanged is ->
+                    out.u8(RANGE_UNCHANGED)
+                            .shortBytes(is.key())
+                            .optionalBytes(is.range().end())
+                            .i64(is.revision());
             }
         }
         boolean transaction = command.onFailure() == Command.OnFailure.CONTINUE;
@@ -152,6 +162,9 @@ public final class CommandCodec {
                 case ABSENT -> write.ifAbsent(key);
                 case REVISION_IS -> write.ifRevision(key, in.i64());
                 case VALUE_IS -> write.ifValue(key, in.longBytes());
+                case KEY_UNCHANGED -> write.onlyIf(Condition.Unchanged.of(key, in.i64()));
+                case RANGE_UNCHANGED ->
+                    write.onlyIf(new Condition.Unchanged(new KeyRange(key, in.optionalBytes()), in.i64()));
                 default -> throw new IllegalArgumentException("unknown kind of condition: " + kind);
             }
         }

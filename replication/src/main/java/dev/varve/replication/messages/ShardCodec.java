@@ -31,6 +31,7 @@ public final class ShardCodec {
     private static final int ASK = 11;
     private static final int RAISE = 12;
     private static final int PIECE = 13;
+    private static final int CHECK = 14;
 
     private static final int LOCKED = 1;
     private static final int WAITING = 2;
@@ -88,6 +89,13 @@ public final class ShardCodec {
                 tenant(out.u8(SCAN), scan.tenant()).range(scan.range());
                 out.flag(scan.descending()).i32(scan.itemsMax());
             }
+            case ShardRequest.Check check ->
+                lock(attempt(out.u8(CHECK), check.attempt()), check.lock())
+                        .list(
+                                check.questions(),
+                                each -> out.range(each.range())
+                                        .i64(each.revision())
+                                        .flag(each.isAbsent()));
             case ShardRequest.Renew renew ->
                 attempt(out.u8(RENEW), renew.attempt()).i32(renew.idleMillis());
             case ShardRequest.Confirm confirm -> lock(attempt(out.u8(CONFIRM), confirm.attempt()), confirm.lock());
@@ -149,6 +157,9 @@ public final class ShardCodec {
             case WALK ->
                 new ShardRequest.Walk(attempt(in), lock(in), in.longBytes(), in.longBytes(), in.flag(), count(in));
             case SCAN -> new ShardRequest.Scan(tenant(in), in.range(), in.flag(), count(in));
+            case CHECK ->
+                new ShardRequest.Check(
+                        attempt(in), lock(in), in.list(() -> new ShardRequest.Since(in.range(), in.i64(), in.flag())));
             case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
             case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
             case UNLOCK -> new ShardRequest.Unlock(attempt(in), in.flag() ? lock(in) : null);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.Command;
+import dev.varve.commands.Condition;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
@@ -12,11 +13,13 @@ import dev.varve.commands.operations.EncodedOperation.Decoder;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -33,6 +36,21 @@ class CommandCodecTest {
         assertThat(effects)
                 .usingRecursiveComparison()
                 .isEqualTo(SampleCommand.ALL.changes().mutations());
+    }
+
+    @Test
+    void theConditionsOnWhatWasReadArriveInTheirFormat() {
+        byte[] key = {'k'};
+        Command command = Commands.of(new Write()
+                .onlyIf(Condition.Unchanged.of(key, 7))
+                .onlyIf(new Condition.Unchanged(KeyRange.atLeast(key), 8))
+                .onlyIf(new Condition.Unchanged(KeyRange.prefix(key), 9)));
+        byte[] bytes = CommandCodec.encode(new CommandCodec.Forwarded(5, command));
+
+        assertThat(HexFormat.of().formatHex(bytes))
+                .startsWith("05000000" + "0300" + "0501006b0700000000000000" + "0601006b");
+        assertThat(CommandCodec.decode(bytes, Decoder.NONE).command().conditions())
+                .isEqualTo(command.conditions());
     }
 
     @Test

@@ -63,7 +63,8 @@ class ShardCodecTest {
                     ATTEMPT, LOCK, 8, Slice.of(new FrameEncoder(0).add(FrameKind.PUT, true, Frames.ROWS, A, B), false)),
             new ShardRequest.Finish(ATTEMPT, 8),
             new ShardRequest.Ask(ATTEMPT),
-            new ShardRequest.Raise(8));
+            new ShardRequest.Raise(8),
+            new ShardRequest.Check(ATTEMPT, LOCK, List.of(new ShardRequest.Since(KeyRange.atLeast(A), 8, false))));
 
     private static final List<ShardReply> REPLIES = List.of(
             new ShardReply.Locked(
@@ -122,7 +123,7 @@ class ShardCodecTest {
         assertThat(HexFormat.of().formatHex(ShardCodec.encode(new ShardRequest.Finish(ATTEMPT, 8))))
                 .isEqualTo("0a" + "01000000" + "0200000000000000" + "0300000000000000" + "0800000000000000");
         assertThat(REQUESTS.stream().map(request -> (int) ShardCodec.encode(request)[0]))
-                .containsExactly(1, 2, 3, 4, 5, 6, 7, 8, 8, 9, 13, 10, 11, 12);
+                .containsExactly(1, 2, 3, 4, 5, 6, 7, 8, 8, 9, 13, 10, 11, 12, 14);
         assertThat(REPLIES.stream().map(reply -> (int) ShardCodec.encode(reply)[0]))
                 .containsExactly(1, 2, 3, 4, 5, 6, 7, 8, 9);
     }

@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Condition;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.server.net.MemoryShare;
@@ -38,9 +39,9 @@ final class CommandQueue {
     /**
      * What {@code EXEC} has to do.
      *
-     * @param watched the revisions of the watched keys, 0 for a key that does not exist; null if they were given up
+     * @param watched a condition for each watched key; null if the keys were given up
      */
-    record Contents(List<Queued> commands, @Nullable Map<byte[], Long> watched) {}
+    record Contents(List<Queued> commands, @Nullable List<Condition> watched) {}
 
     private final RespConnection connection;
     private final MemoryShare share;
@@ -48,7 +49,7 @@ final class CommandQueue {
     private List<Queued> queued = new ArrayList<>();
 
     /** Null if the keys were given up. They count as changed then. */
-    private @Nullable Map<byte[], Long> watched = newWatched();
+    private @Nullable Map<byte[], Condition> watched = newWatched();
 
     private boolean open;
 
@@ -72,7 +73,7 @@ final class CommandQueue {
         this.share = new MemoryShare(connection);
     }
 
-    private static Map<byte[], Long> newWatched() {
+    private static Map<byte[], Condition> newWatched() {
         return new TreeMap<>(Arrays::compareUnsigned);
     }
 
@@ -145,20 +146,22 @@ final class CommandQueue {
     }
 
     /**
-     * Records the revision of a key, unless it is watched already.
+     * Records the condition of a key, unless the key is watched already.
      *
      * @throws CommandException if there are too many keys. They count as changed then
      */
-    void watch(byte[] key, long revision) {
-        Map<byte[], Long> keys = watched;
-        if (keys == null || keys.putIfAbsent(key, revision) != null) {
+    void watch(Condition condition) {
+        byte[] key = condition.key();
+        Map<byte[], Condition> keys = watched;
+        if (keys == null || keys.putIfAbsent(key, condition) != null) {
             return;
         }
         if (keys.size() > SizeLimits.CONDITIONS_MAX) {
             giveUp(PREVIOUS_ERRORS);
             throw new CommandException("ERR too many watched keys, the limit is " + SizeLimits.CONDITIONS_MAX);
         }
-        grow((long) key.length + SizeLimits.CHANGE_BYTES, (long) key.length + CommandSize.OBJECT_BYTES);
+        // A condition has the key as a range, with two bounds.
+        grow((long) key.length + SizeLimits.CHANGE_BYTES, 2L * (key.length + CommandSize.OBJECT_BYTES));
     }
 
     private void grow(long moreSize, long moreMemory) {
@@ -212,7 +215,7 @@ final class CommandQueue {
      * @throws CommandException if the transaction was discarded
      */
     Contents take() {
-        Contents contents = new Contents(queued, watched);
+        Contents contents = new Contents(queued, watched == null ? null : List.copyOf(watched.values()));
         String reason = broken;
         share.giveTo(connection.reader());
         if (memoryBytes <= FREE_BYTES) { // Many small transactions can wait for their pipelines.

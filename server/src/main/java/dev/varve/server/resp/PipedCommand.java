@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Condition;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -12,7 +13,6 @@ import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** A command or a transaction that a {@link Pipeline} carries out, and its reply. Used only on the event loop. */
@@ -28,8 +28,8 @@ class PipedCommand extends RespConnection.Reply {
     final Task task;
     final Plan direct;
 
-    /** Revisions that keys must still have; otherwise the reply is nil. */
-    final Map<byte[], Long> watched;
+    /** The conditions of the watched keys must hold; otherwise the reply is nil. */
+    final List<Condition> watched;
 
     final Consistency consistency;
 
@@ -72,7 +72,7 @@ class PipedCommand extends RespConnection.Reply {
             Caller caller,
             Task task,
             Plan direct,
-            Map<byte[], Long> watched,
+            List<Condition> watched,
             long leaseBytes) {
         super(connection, request, leaseBytes);
         this.connection = connection;
@@ -85,18 +85,26 @@ class PipedCommand extends RespConnection.Reply {
         boolean mayBeStale = isRead && connection.readsOwnCopy() && connection.tracking() == null;
         this.consistency = mayBeStale ? Consistency.STALE : connection.currentReads();
         this.onlyReads = isRead || (!caller.has(Permission.WRITE) && !namesChanges(direct));
-        this.direct = onlyReads && !watched.isEmpty() ? ifUnchanged(direct, watched) : direct;
+        this.direct = onlyReads && !watched.isEmpty() ? withRevisions(direct, watched) : direct;
         this.submitted = this.direct;
         this.sizeBytes = leaseBytes;
         this.heldBytes = leaseBytes;
         this.alone = !watched.isEmpty();
     }
 
-    /** Returns a plan that also reads the revisions of watched keys, and replies with nil if one has changed. */
-    private static Plan ifUnchanged(Plan plan, Map<byte[], Long> watched) {
+    /**
+     * Returns a plan that also reads the revisions of the keys that were watched below level 10, and replies with nil
+     * if one has changed. The {@link ReadPipeline} checks the other keys.
+     */
+    private static Plan withRevisions(Plan plan, List<Condition> watched) {
         List<Operation> operations = new ArrayList<>(plan.operations());
-        watched.keySet().forEach(key -> operations.add(new Operation.Revision(key)));
-        List<Long> revisions = List.copyOf(watched.values());
+        List<Long> revisions = new ArrayList<>();
+        for (Condition condition : watched) {
+            if (!(condition instanceof Condition.Unchanged)) {
+                operations.add(new Operation.Revision(condition.key()));
+                revisions.add(condition instanceof Condition.RevisionIs is ? is.revision() : 0L);
+            }
+        }
         int own = plan.operations().size();
         return new Plan(operations, (results, times, out) -> {
             if (results.stream().skip(own).map(Result::number).toList().equals(revisions)) {

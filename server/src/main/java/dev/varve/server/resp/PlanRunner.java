@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Condition;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Times;
@@ -96,11 +97,11 @@ final class PlanRunner {
     }
 
     void run(Request request, Task task) {
-        run(request, task, Map.of());
+        run(request, task, List.of());
     }
 
-    /** @param watched revisions that keys must still have; otherwise the reply is nil */
-    void run(Request request, Task task, Map<byte[], Long> watched) {
+    /** @param watched the conditions of the watched keys must hold; otherwise the reply is nil */
+    void run(Request request, Task task, List<Condition> watched) {
         Plan direct = task.plan(Task.Form.DIRECT);
         if (direct.operations().isEmpty()) {
             connection.answer(request, out -> {
@@ -136,7 +137,7 @@ final class PlanRunner {
     void attempt(Request request, Task task, Attempt receiver) {
         Plan direct = task.plan(Task.Form.DIRECT);
         PipedCommand command =
-                new PipedCommand(connection, request, connection.login().caller(), task, direct, Map.of(), 0) {
+                new PipedCommand(connection, request, connection.login().caller(), task, direct, List.of(), 0) {
                     @Override
                     void end(@Nullable Problem problem) {
                         ReplyBytes out = new ReplyBytes(request.version3());

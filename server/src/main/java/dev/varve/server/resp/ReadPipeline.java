@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Condition;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -63,7 +64,25 @@ sealed class ReadPipeline extends Pipeline implements ResultsReader permits Stre
 
     @Override
     public void results(List<Result> results) {
-        succeed(results);
+        PipedCommand first = commands.getFirst();
+        if (first.watched.isEmpty()) {
+            succeed(results);
+        } else {
+            succeedIfUnchanged(first, results);
+        }
+    }
+
+    /** Checks the watched keys after the read. If they are unchanged now, they were unchanged at its moment. */
+    private void succeedIfUnchanged(PipedCommand command, List<Result> results) {
+        List<Condition.Unchanged> keys = command.watched.stream()
+                .filter(Condition.Unchanged.class::isInstance)
+                .map(Condition.Unchanged.class::cast)
+                .toList();
+        ReadTerms terms = new ReadTerms(command.consistency, null, null, deadlineNanos);
+        connection
+                .server()
+                .keys()
+                .areUnchanged(command.caller, keys, terms, this, hold -> succeed(hold ? results : null));
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Condition;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.redis.Arguments;
@@ -10,14 +11,16 @@ import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.Task;
 import dev.varve.redis.script.Script;
 import dev.varve.redis.script.Scripts;
+import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
+import dev.varve.service.routing.KeyValueService;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** The commands that carry out several others as one write. */
 final class TransactionCommands {
@@ -47,7 +50,7 @@ final class TransactionCommands {
         return Plan.reply(ReplyWriter::ok);
     }
 
-    /** Remembers the revisions of keys. {@code EXEC} does nothing if one of them has changed since. */
+    /** Remembers a condition for each key. {@code EXEC} does nothing if one of them has changed since. */
     static void watch(RespConnection connection, Request request, Arguments arguments) {
         CommandQueue queue = connection.queue();
         if (queue.isOpen()) {
@@ -67,17 +70,33 @@ final class TransactionCommands {
 
         @Override
         void begin(ReadTerms terms) {
-            List<Operation> reads =
-                    keys.stream().<Operation>map(Operation.Revision::new).toList();
-            connection().server().keys().read(connection().login().caller(), reads, terms, this);
+            KeyValueService service = connection().server().keys();
+            Caller caller = connection().login().caller();
+            if (service.knowsUnchanged()) {
+                service.unchangedFromNow(caller, keys, terms, this, this::remember);
+            } else {
+                service.read(
+                        caller,
+                        keys.stream().<Operation>map(Operation.Revision::new).toList(),
+                        terms,
+                        this);
+            }
         }
 
+        /** Below level 10, the conditions miss a key that is created and deleted again. */
         @Override
         public void results(List<Result> revisions) {
+            remember(IntStream.range(0, keys.size())
+                    .<Condition>mapToObj(i -> revisions.get(i).number() == 0
+                            ? new Condition.Absent(keys.get(i))
+                            : new Condition.RevisionIs(
+                                    keys.get(i), revisions.get(i).number()))
+                    .toList());
+        }
+
+        private void remember(List<? extends Condition> conditions) {
             try {
-                for (int i = 0; i < keys.size(); i++) {
-                    connection().queue().watch(keys.get(i), revisions.get(i).number());
-                }
+                conditions.forEach(connection().queue()::watch);
             } catch (CommandException e) {
                 reply(REPLY_BYTES, out -> out.error(e.reply()));
                 return;
@@ -92,15 +111,15 @@ final class TransactionCommands {
             throw new CommandException("ERR EXEC without MULTI");
         }
         CommandQueue.Contents contents = queue.take();
-        Map<byte[], Long> watched = contents.watched();
+        List<Condition> watched = contents.watched();
         if (watched == null) {
             connection.answer(request, ReplyWriter::nilArray);
             return;
         }
         // Without an operation, nobody would check the watched keys.
-        List<Operation> checks = watched.keySet().stream()
+        List<Operation> checks = watched.stream()
                 .limit(1)
-                .<Operation>map(Operation.Get::withoutValue)
+                .<Operation>map(condition -> Operation.Get.withoutValue(condition.key()))
                 .toList();
         Task all = watched.isEmpty() ? Task.all(plans(connection, contents)) : conditional(connection, contents);
         Task checked = form -> {

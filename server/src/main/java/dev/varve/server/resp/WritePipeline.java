@@ -21,7 +21,6 @@ import java.util.BitSet;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -110,8 +109,8 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         if (steps != null) {
             write.inSteps(steps);
         }
-        for (Map.Entry<byte[], Long> key : first.watched.entrySet()) {
-            write = key.getValue() == 0 ? write.ifAbsent(key.getKey()) : write.ifRevision(key.getKey(), key.getValue());
+        for (int i = 0; i < first.watched.size(); i++) {
+            write.onlyIf(first.watched.get(i));
         }
         inFlight = true;
         home = connection.server().keys().homes().homeKey(write);

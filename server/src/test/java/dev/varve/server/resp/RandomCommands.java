@@ -19,10 +19,7 @@ final class RandomCommands {
     /** Only these keys have decimal fractions. Redis rounds some of them, and Varve does not. */
     private static final List<String> FRACTIONS = List.of("d1", "d2");
 
-    /**
-     * Only these keys are watched, and they are deleted only while nobody watches them. A key that comes and goes
-     * counts as unchanged in Varve.
-     */
+    /** Only these keys are watched. Nobody flushes meanwhile, which in Varve also changes a key that is missing. */
     private static final List<String> WATCHED = List.of("w1", "w2");
 
     private static final List<String> VALUES = List.of(
@@ -92,7 +89,7 @@ final class RandomCommands {
     private static final List<String> FORMS = List.of(
             // Strings
             "GET k|GET k|GET k|GET d|GET w|GET o",
-            "SET k v|SET k v|SET k v|SET k b|SET d f|SET w v|SET o v|SET d x",
+            "SET k v|SET k v|SET k v|SET k b|SET d f|SET w v|DEL w|SET o v|SET d x",
             "SET k v NX|SET k v XX|SET k v GET|SET k v NX GET|SET k v XX GET|SET k v NX XX|SET k v FOO",
             "SET k v EX s|SET k v PX m|SET k v EXAT S|SET k v PXAT M|SET k v KEEPTTL|SET k v XX GET PX m",
             "SET k v EX 0|SET k v PX -1|SET k v EXAT z|SET k v PXAT z|SET k v EX x|SET k v EX|SET k v KEEPTTL EX s",

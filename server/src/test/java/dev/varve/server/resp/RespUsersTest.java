@@ -459,6 +459,24 @@ class RespUsersTest {
     }
 
     @Test
+    void theTransactionOfAUserWhoOnlyReadsNoticesEachChangeOfAWatchedKey() throws Exception {
+        try (RedisSocket client = connect(add(admin, "onlooker", "{\"read\":\"seen/\"}"));
+                RedisSocket other = connect(admin)) {
+            assertThat(client.call("WATCH", "unseen")).startsWith("-NOPERM");
+            for (String changes : List.of("SET DEL", "", "SET", "", "SET", "DEL")) {
+                assertThat(client.call("WATCH", "seen/a")).isEqualTo("+OK");
+                other.call("DEL", "seen/b");
+                for (String change : changes.isEmpty() ? new String[0] : changes.split(" ", -1)) {
+                    other.call(change, "seen/a", "seen/b");
+                }
+                client.call("MULTI");
+                client.call("EXISTS", "seen/c");
+                assertThat(client.call("EXEC")).as(changes).isEqualTo(changes.isEmpty() ? "*1 :0" : "*-1");
+            }
+        }
+    }
+
+    @Test
     void aKeyThatTheUserMayOnlyReadCanGuardATransaction() throws Exception {
         try (RedisSocket client = connect(add(admin, "guarded", "{\"read\":\"guard/\"},{\"write\":\"guarded/\"}"))) {
             assertThat(client.call("WATCH", "guard/a")).isEqualTo("+OK");

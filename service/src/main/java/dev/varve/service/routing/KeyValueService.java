@@ -2,6 +2,7 @@ package dev.varve.service.routing;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.CommandRights;
+import dev.varve.commands.Condition;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
@@ -184,6 +185,39 @@ public final class KeyValueService {
     /** Applies operations that {@linkplain Operation#onlyReads only read}, as of one moment. */
     public void read(Caller caller, List<Operation> operations, ReadTerms terms, ResultsReader reader) {
         KeyReads.start(reads, caller, terms, new KeyQuestion.Operations(operations, false, reader));
+    }
+
+    /** Returns whether all nodes know {@link Condition.Unchanged}, and the two reads for it. */
+    public boolean knowsUnchanged() {
+        try {
+            return served.shards() == null || served.replica().level() >= ClusterLevel.VERSION_0_7;
+        } catch (StoreException e) {
+            throw ServiceException.of(e);
+        }
+    }
+
+    /**
+     * Returns a condition for each key, which holds until the key changes. The caller needs the right to read the keys.
+     *
+     * @param terms must not allow a stale read
+     */
+    public void unchangedFromNow(
+            Caller caller,
+            List<byte[]> keys,
+            ReadTerms terms,
+            ReadRequest request,
+            Consumer<List<Condition.Unchanged>> then) {
+        Reading.guarded(request, () -> new UnchangedKeys(reads).fromNow(caller, keys, terms, request, then));
+    }
+
+    /** Tells whether such conditions still hold, without a write. The terms must not allow a stale read. */
+    public void areUnchanged(
+            Caller caller,
+            List<Condition.Unchanged> keys,
+            ReadTerms terms,
+            ReadRequest request,
+            Consumer<Boolean> then) {
+        new UnchangedKeys(reads).check(caller, keys, terms, request, then);
     }
 
     /** Reads the value of a key, or the length of a chunked string. The caller needs the right to read the key. */

@@ -66,6 +66,8 @@ final class ReadCodec {
     static final int SPREAD = 10;
     static final int COUNTED_SNAPSHOT = 11;
     static final int SNAPSHOT_COUNT = 12;
+    static final int UNCHANGED_FROM_NOW = 13;
+    static final int ARE_UNCHANGED = 14;
 
     // ---- The kinds of answers ----
 

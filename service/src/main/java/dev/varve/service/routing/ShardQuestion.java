@@ -1,5 +1,6 @@
 package dev.varve.service.routing;
 
+import dev.varve.commands.Condition.Unchanged;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.TwoRounds;
 import dev.varve.commands.shards.TwoRounds.Mark;
@@ -178,6 +179,27 @@ record ShardQuestion<A>(
                 (in, _) -> in.flag());
     }
 
+    /** Returns the conditions of some keys, which are in order, with the present revision. */
+    static ShardQuestion<List<Unchanged>> unchangedFromNow(List<Unchanged> keys) {
+        return new ShardQuestion<>(
+                ShardReads.hull(UnchangedKeys.rangesOf(keys)),
+                out -> out.u8(ReadCodec.UNCHANGED_FROM_NOW).list(keys, key -> out.longBytes(key.key())),
+                (reading, done) -> UnchangedKeys.answerFromNow(reading, keys, done),
+                (conditions, out) -> out.i64(conditions.getFirst().revision()),
+                (in, _) -> UnchangedKeys.since(UnchangedKeys.keysOf(keys), in.i64()));
+    }
+
+    /** Returns whether the conditions of some keys hold, which are in order. */
+    static ShardQuestion<Boolean> areUnchanged(List<Unchanged> keys) {
+        return new ShardQuestion<>(
+                ShardReads.hull(UnchangedKeys.rangesOf(keys)),
+                out -> out.u8(ReadCodec.ARE_UNCHANGED)
+                        .list(keys, key -> out.longBytes(key.key()).i64(key.revision())),
+                (reading, done) -> UnchangedKeys.answerCheck(reading, keys, done),
+                (hold, out) -> out.flag(hold),
+                (in, _) -> in.flag());
+    }
+
     /** Reads the arguments that another node has sent. Returns null for an unknown kind. */
     static @Nullable ShardQuestion<?> read(int kind, BodyReader in, ShardReads reads, Tenant tenant, ReadTerms terms) {
         return switch (kind) {
@@ -197,6 +219,8 @@ record ShardQuestion<A>(
             }
             case ReadCodec.ROUND_ONE -> roundOne(in.list(() -> new Wanted(in.longBytes(), in.i32())), in.i32(), true);
             case ReadCodec.ROUND_TWO -> roundTwo(in.list(in::longBytes), ReadCodec.mark(in));
+            case ReadCodec.UNCHANGED_FROM_NOW -> unchangedFromNow(UnchangedKeys.since(in.list(in::longBytes), 0));
+            case ReadCodec.ARE_UNCHANGED -> areUnchanged(in.list(() -> Unchanged.of(in.longBytes(), in.i64())));
             default -> null;
         };
     }

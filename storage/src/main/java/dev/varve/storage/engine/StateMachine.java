@@ -55,6 +55,7 @@ import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.OldReaderWarning;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.ReadHorizon;
+import dev.varve.storage.versions.RecentDeletes;
 import dev.varve.storage.versions.RowListener;
 import dev.varve.storage.versions.RowOwners;
 import dev.varve.storage.versions.SnapshotExpiredException;
@@ -72,7 +73,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
-import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -88,6 +88,11 @@ public final class StateMachine implements Closeable {
 
     private static final int SHARD_OWNERS_BYTES = ROOT_OWNERS_BYTES / 8;
 
+    /** The {@link RecentDeletes} list up to 1 MiB of deletes, and in a shard a quarter of that. */
+    private static final int ROOT_DELETE_PAGES = (1 << 20) / RecentDeletes.PAGE_BYTES;
+
+    private static final int SHARD_DELETE_PAGES = ROOT_DELETE_PAGES / 4;
+
     private final StoreDirectory directory;
     private final LogOwner owner;
     private final Log log;
@@ -99,6 +104,7 @@ public final class StateMachine implements Closeable {
     private final VisibleState visible;
     private final EditHistory history;
     private final RowOwners rowOwners;
+    private final RecentDeletes recentDeletes;
     private final WritePacer pacer;
     private final Damages damages;
     private final Upkeep upkeep = new Upkeep();
@@ -147,6 +153,9 @@ public final class StateMachine implements Closeable {
                         .mapToLong(TableInfo::maxRevision)
                         .reduce(StateOpening.start(found.replayStart()).revision(), Math::max));
         this.rowOwners = new RowOwners(found.shard() == 0 ? ROOT_OWNERS_BYTES : SHARD_OWNERS_BYTES);
+        this.recentDeletes = new RecentDeletes(
+                StateOpening.start(found.replayStart()).revision(),
+                found.shard() == 0 ? ROOT_DELETE_PAGES : SHARD_DELETE_PAGES);
         this.applier = new Applier(
                 options,
                 versions,
@@ -154,6 +163,7 @@ public final class StateMachine implements Closeable {
                 keys,
                 history,
                 rowOwners,
+                recentDeletes,
                 StateOpening.start(found.replayStart()),
                 upkeep::frozen,
                 this::applying);
@@ -808,9 +818,9 @@ public final class StateMachine implements Closeable {
         systemChanges = more;
     }
 
-    /** See {@link Applier#listenToDeletes}. The listener is called before the delete is visible, and must be quick. */
-    public void listenToDeletes(ObjLongConsumer<FrameCursor> listener) {
-        applier.listenToDeletes(listener);
+    /** Tells which keys may have been deleted after a revision. */
+    public RecentDeletes recentDeletes() {
+        return recentDeletes;
     }
 
     /** Returns the largest usual size of a segment of the log. It is smaller on a small disk that shards share. */

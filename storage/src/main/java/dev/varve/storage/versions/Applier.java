@@ -32,8 +32,6 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.ObjLongConsumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Adds the changes of log entries to the active memtable, and freezes the memtable when it is full or covers much log.
@@ -57,6 +55,7 @@ public final class Applier {
     private final CacheUpdates updates;
     private final EditHistory history;
     private final RowOwners owners;
+    private final RecentDeletes deletes;
     private final Runnable onFreeze;
     private final SystemListener onSystem;
     private final OpenWrite open;
@@ -92,9 +91,6 @@ public final class Applier {
     /** Guarded by the lock. */
     private final List<RowListener> rowListeners = new ArrayList<>(1);
 
-    /** Guarded by the lock. */
-    private @Nullable ObjLongConsumer<FrameCursor> deleteListener;
-
     private byte[] key = new byte[256];
     private int keyLength;
 
@@ -103,6 +99,7 @@ public final class Applier {
      * @param keys learns of every change
      * @param history learns of the edits of chunked strings
      * @param owners learns of rows, and of the plain writes that may replace their heads
+     * @param deletes learns of every delete
      * @param begin how far the tables cover the log
      * @param onFreeze called when a memtable has been frozen; may block
      * @param onSystem called before a frame is applied that is no plain change of a user's key
@@ -114,6 +111,7 @@ public final class Applier {
             KeyCache keys,
             EditHistory history,
             RowOwners owners,
+            RecentDeletes deletes,
             Applied begin,
             Runnable onFreeze,
             SystemListener onSystem) {
@@ -122,6 +120,7 @@ public final class Applier {
         this.keys = keys;
         this.history = history;
         this.owners = owners;
+        this.deletes = deletes;
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
         this.open = new OpenWrite(segments);
@@ -150,16 +149,6 @@ public final class Applier {
                 rowListeners.add(listener);
             }
             return applied().revision();
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    /** Sets the only listener for deletes and range deletes of users' keys. It gets each frame with its revision. */
-    public void listenToDeletes(ObjLongConsumer<FrameCursor> listener) {
-        lock.lock();
-        try {
-            deleteListener = listener;
         } finally {
             lock.unlock();
         }
@@ -390,9 +379,7 @@ public final class Applier {
                 onSystem.applying(frames);
             }
             followHeads(frames, revision);
-            if (deleteListener != null && deletesUserKeys(frames)) {
-                deleteListener.accept(frames, revision);
-            }
+            deletes.applying(frames, revision);
             if (frames.kind() == FrameKind.PUT || frames.kind() == FrameKind.DELETE) {
                 int offset = base + frames.offset();
                 int checksum = frames.payload().getInt(frames.offset())
@@ -440,11 +427,6 @@ public final class Applier {
         } else if (Attributes.isChunked(frame)) {
             history.edited(revision);
         }
-    }
-
-    private static boolean deletesUserKeys(FrameCursor frame) {
-        return (frame.kind() == FrameKind.DELETE || frame.kind() == FrameKind.RANGE_DELETE)
-                && frame.keyspace() == Frames.USER;
     }
 
     private void add(FrameCursor frames, long revision, long framePosition, int checksum, long recordPosition) {
