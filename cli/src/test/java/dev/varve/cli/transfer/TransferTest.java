@@ -491,7 +491,7 @@ class TransferTest {
         }
         assertThat(file).hasContent("mine");
         assertThat(varve("export", file.toString(), "--overwrite")).isEqualTo(ExitCode.OK);
-        assertThat(file).hasContent("{\"key\":\"a\",\"value\":\"\\u0001\"}\n");
+        assertThat(file).hasContent("{\"key\":\"a\",\"value64\":\"AQ==\"}\n");
     }
 
     @Test
