@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param store the options of the store
  * @param maxValueBytes the largest value that is held whole, at least the store's limit, which is the default. The
  *     members of a cluster agree before they exceed the store's limit
- * @param maxStringBytes the longest string. Default: 512 MiB, or the store's limit for values if that was changed
+ * @param maxStringBytes the longest string. Default: 512 MiB
  * @param timeouts the timeouts
  * @param requestMemoryBytes the maximum memory for all requests and large answers together. Requests that do not fit
  *     stay unread in their sockets. A quarter is reserved for small requests. There must be room for one request of the
@@ -96,11 +96,6 @@ public record ServerOptions(
     /** The longest string that any options allow. */
     public static final int STRING_BYTES_BOUND = ValueLimits.STRING_BYTES_BOUND;
 
-    private static final int STRING_BYTES = ValueLimits.STRING_BYTES_DEFAULT;
-
-    /** An edited string stays one value up to this size, and then gets chunks. */
-    private static final int PLAIN_STRING_BYTES = 64 << 10;
-
     private static final int THREADS_MAX = 1024;
     private static final long REQUEST_MEMORY_BYTES_MIN = 32L << 20;
 
@@ -153,12 +148,6 @@ public record ServerOptions(
         bounds("requestMemoryBytes", requestMemoryBytes, largestBodyBytes(store), 1L << 40);
         bounds("--max-value-bytes", maxValueBytes, store.maxValueBytes(), StoreOptions.VALUE_BYTES_BOUND);
         bounds("--max-string-bytes", maxStringBytes, 1, STRING_BYTES_BOUND);
-        if (maxStringBytes > store.maxValueBytes() && store.maxValueBytes() < PLAIN_STRING_BYTES) {
-            throw new IllegalArgumentException(
-                    "--max-string-bytes can exceed --max-value-bytes only if that is at least"
-                            + " 64KiB, but it is " + store.maxValueBytes() + ". Raise --max-value-bytes, or leave out"
-                            + " --max-string-bytes");
-        }
         bounds(
                 "--election-timeout, in milliseconds,",
                 electionTimeout.toMillis(),
@@ -245,7 +234,7 @@ public record ServerOptions(
         private @Nullable ClusterSettings cluster;
         private StoreOptions store = StoreOptions.defaults();
         private int maxValueBytes;
-        private int maxStringBytes;
+        private int maxStringBytes = ValueLimits.STRING_BYTES_DEFAULT;
         private Timeouts timeouts = Timeouts.defaults();
         private long requestMemoryBytes;
         private int maxConnections = 10_000;
@@ -427,9 +416,6 @@ public record ServerOptions(
                     : Math.max(
                             Math.max(REQUEST_MEMORY_BYTES_MIN, largestBodyBytes(store)),
                             Runtime.getRuntime().maxMemory() / 8);
-            boolean hasUsualValues =
-                    store.maxValueBytes() == StoreOptions.defaults().maxValueBytes();
-            int usualStringBytes = hasUsualValues ? STRING_BYTES : store.maxValueBytes();
             return new ServerOptions(
                     data,
                     httpHost,
@@ -443,7 +429,7 @@ public record ServerOptions(
                     cluster,
                     store,
                     Math.max(maxValueBytes, store.maxValueBytes()),
-                    maxStringBytes != 0 ? maxStringBytes : usualStringBytes,
+                    maxStringBytes,
                     timeouts,
                     memory,
                     maxConnections,

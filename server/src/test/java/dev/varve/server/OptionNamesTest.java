@@ -34,7 +34,7 @@ class OptionNamesTest {
                         Objects.requireNonNull(server.respAddress()).getPort())) {
             assertNames(redis.call("SET", key, "1"), "--max-key-bytes");
             assertNames(redis.call("INCR", key), "--max-key-bytes");
-            assertNames(redis.call("SET", "a", value + value), "--max-value-bytes");
+            assertNames(redis.call("GETSET", "a", "v".repeat(1200)), "--max-value-bytes");
             assertNames(redis.call("HSET", "a", "f", value.repeat(3)), "--max-value-bytes");
             assertNames(redis.call("PUBLISH", "a", value + value), "--max-batch-bytes");
             assertThat(redis.call("MSET", "a", value, "b", value))

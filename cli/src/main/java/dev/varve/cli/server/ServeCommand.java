@@ -291,8 +291,7 @@ public final class ServeCommand implements Callable<Integer> {
             paramLabel = "SIZE",
             converter = Sizes.class,
             description =
-                    "Longest string or bitmap, up to 2047 MiB. Long strings are stored in chunks. Default: 512MiB,"
-                            + " or --max-value-bytes if that is given.")
+                    "Longest string or bitmap, up to 2047 MiB. Long strings are stored in chunks. Default: 512MiB.")
     private @Nullable Long maxString;
 
     @Option(
@@ -506,7 +505,6 @@ public final class ServeCommand implements Callable<Integer> {
                     .warmUp(Boolean.getBoolean("varve.warm-up"));
             if (maxValue != null) {
                 store = store.withMaxValueBytes(bytes("--max-value-bytes", maxValue, StoreOptions.VALUE_BYTES_BOUND));
-                builder.maxStringBytes(store.maxValueBytes());
             } else {
                 long heap = Runtime.getRuntime().maxMemory();
                 builder.maxValueBytes(

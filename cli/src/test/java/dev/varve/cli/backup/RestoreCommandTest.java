@@ -395,7 +395,8 @@ class RestoreCommandTest {
     @Test
     void largeValuesAndManyKeysFitSmallBatchesAndOnlyWhatExceedsALimitIsLeftOut() {
         StoreOptions limits = StoreOptions.defaults().withMaxBatchBytes(8 << 10).withMaxValueBytes(1 << 20);
-        try (Server server = Server.start(ServerOptions.builder(data()).store(limits))) {
+        try (Server server =
+                Server.start(ServerOptions.builder(data()).store(limits).maxStringBytes(1 << 20))) {
             assertThat(restore("--into", server.url(), "--all", "--yes")).isEqualTo(ExitCode.FAILED);
             assertThat(shell.err()).contains("The key 'large/1' is refused");
             assertThat(shell.out()).containsPattern("refused +1 ");

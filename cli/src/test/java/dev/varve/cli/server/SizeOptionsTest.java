@@ -25,13 +25,15 @@ class SizeOptionsTest {
     }
 
     @Test
-    void aGivenLimitForValuesAlsoBoundsStringsUnlessTheyHaveTheirOwn() {
+    void theLimitsForValuesAndForStringsAreIndependent() {
         assertThat(options().maxStringBytes()).isEqualTo(512 * MIB);
-        assertThat(options("--max-value-bytes=8MiB").maxStringBytes()).isEqualTo(8 * MIB);
-        assertThat(options("--max-value-bytes=100").maxStringBytes()).isEqualTo(100);
-        assertThat(options("--max-value-bytes=64KiB", "--max-string-bytes=2047MiB")
+        assertThat(options("--max-value-bytes=64MiB").maxStringBytes()).isEqualTo(512 * MIB);
+        assertThat(options("--max-value-bytes=100").maxStringBytes()).isEqualTo(512 * MIB);
+        assertThat(options("--max-value-bytes=100", "--max-string-bytes=2047MiB")
                         .maxStringBytes())
                 .isEqualTo(2047 * MIB);
+        assertThat(options("--max-string-bytes=100").maxValueBytes())
+                .isEqualTo(options().maxValueBytes());
     }
 
     @Test
@@ -51,8 +53,5 @@ class SizeOptionsTest {
         assertThatThrownBy(() -> options("--max-string-bytes=2GiB"))
                 .isInstanceOf(Usage.class)
                 .hasMessageContaining("--max-string-bytes is");
-        assertThatThrownBy(() -> options("--max-value-bytes=63KiB", "--max-string-bytes=1MiB"))
-                .isInstanceOf(Usage.class)
-                .hasMessageContaining("Raise --max-value-bytes");
     }
 }

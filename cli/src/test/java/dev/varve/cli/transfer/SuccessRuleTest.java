@@ -527,7 +527,9 @@ class SuccessRuleTest extends RedisFixture {
 
     @Override
     ServerOptions.Builder options(String name) {
-        return super.options(name).store(StoreOptions.defaults().withMaxValueBytes(VALUE_BYTES_MAX));
+        return super.options(name)
+                .store(StoreOptions.defaults().withMaxValueBytes(VALUE_BYTES_MAX))
+                .maxStringBytes(VALUE_BYTES_MAX);
     }
 
     private ServerOptions sameAddresses(String name) {

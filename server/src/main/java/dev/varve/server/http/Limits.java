@@ -25,10 +25,13 @@ final class Limits {
                 "--max-value-bytes, whose default grows with --memory");
     }
 
-    /** An explicit limit of values is also that of strings, unless these have their own. */
     static ProblemException stringTooLarge(long actualBytes, SizeLimits limits) {
-        String option = limits.stringBytesMax() == limits.valueBytesMax() ? "--max-value-bytes" : "--max-string-bytes";
-        return tooLarge(ErrorCode.VALUE_TOO_LARGE, "The value has ", actualBytes, limits.stringBytesMax(), option);
+        return tooLarge(
+                ErrorCode.VALUE_TOO_LARGE,
+                "The value has ",
+                actualBytes,
+                limits.stringBytesMax(),
+                "--max-string-bytes");
     }
 
     static ProblemException batchTooLarge(long actualBytes, SizeLimits limits) {

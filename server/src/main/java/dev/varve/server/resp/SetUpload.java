@@ -68,12 +68,10 @@ final class SetUpload {
     private BodyUpload.@Nullable Target target(Arguments arguments) {
         RespServer server = connection.server();
         SizeLimits limits = server.limits();
-        boolean isTooLong = length > limits.stringBytesMax();
         if (connection.queue().isOpen()
-                || (connection.isSubscribed() && !connection.session().version3())
-                || (isTooLong && limits.stringBytesMax() == limits.valueBytesMax())) {
+                || (connection.isSubscribed() && !connection.session().version3())) {
             return null;
-        } else if (isTooLong) {
+        } else if (length > limits.stringBytesMax()) {
             throw new CommandException("ERR " + tooLong(length, limits.stringBytesMax()));
         } else if (server.awaited() != null) {
             throw new CommandException(Errors.LOADING + server.awaited());

@@ -37,6 +37,7 @@ class StreamsAndBitsTest {
                 .http("127.0.0.1", 0)
                 .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .store(StoreOptions.defaults().withMaxValueBytes(LIMIT_BYTES).withMaxBatchBytes(LIMIT_BYTES))
+                .maxStringBytes(LIMIT_BYTES)
                 .build());
         client = new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
     }

@@ -42,7 +42,7 @@ public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
             return null;
         }
         int writeBytes = Math.min(2 * PIECE_BYTES, limits.writeBytesMax() / 2);
-        int fittingBytes = Integer.highestOneBit(Math.min(limits.valueBytesMax(), writeBytes / 2));
+        int fittingBytes = Integer.highestOneBit(writeBytes / 2);
         int chunkBytes = Math.clamp(fittingBytes, 1, Thresholds.DEFAULTS.chunkBytes());
         int rowBytes = SizeLimits.CHANGE_BYTES + new Generation(key, 0).rowKey(ChunkedString.suffix(0)).length;
         int pieceChunks = Math.min(PIECE_BYTES / chunkBytes, writeBytes / (rowBytes + chunkBytes));

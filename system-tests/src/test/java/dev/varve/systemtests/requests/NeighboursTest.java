@@ -57,6 +57,7 @@ class NeighboursTest {
 
     private static final List<String> LIMITS = List.of(
             "--max-value-bytes=" + CostlyRequests.VALUE_BYTES_MAX,
+            "--max-string-bytes=" + CostlyRequests.VALUE_BYTES_MAX,
             "--max-batch-bytes=" + CostlyRequests.BATCH_BYTES_MAX,
             "--script-time-limit=1s",
             "--request-timeout=5s");
