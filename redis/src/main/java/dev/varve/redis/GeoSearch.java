@@ -252,7 +252,7 @@ final class GeoSearch {
                 return;
             }
             Range scores = new Range.Scores((double) cell.firstScore(), false, (double) cell.endScore(), true);
-            set.visit(scores, End.FIRST, 0, Long.MAX_VALUE, row -> {
+            set.visit(scores, End.FIRST, 0, Long.MAX_VALUE, view::hold, row -> {
                 view.spend(1);
                 double score = SortedSet.score(row);
                 double meters = area.metersTo(Point.ofScore(score));

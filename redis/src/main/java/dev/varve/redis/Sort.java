@@ -161,7 +161,13 @@ final class Sort {
         if (rows.type() == KeyType.LIST) {
             new ElementList(rows).visit(from, index, count, row -> elements.add(Costs.keep(view, row.value())));
         } else {
-            new SortedSet(rows).visit(from, index, count, row -> elements.add(Costs.keep(view, SortedSet.nameOf(row))));
+            new SortedSet(rows)
+                    .visit(
+                            from,
+                            index,
+                            count,
+                            view::hold,
+                            row -> elements.add(Costs.keep(view, SortedSet.nameOf(row))));
         }
         return elements;
     }

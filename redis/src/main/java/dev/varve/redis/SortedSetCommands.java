@@ -193,8 +193,11 @@ final class SortedSetCommands {
     private static List<Scored> pop(Call call, SortedSet set, End end, long countMax) {
         long count = Math.min(countMax, set.size());
         List<Scored> popped = new ArrayList<>();
-        set.visit(end, 0, count, row -> popped.add(Scored.kept(call.view(), row)));
-        set.remove(end, 0, count);
+        if (count > 0) {
+            set.visit(end, 0, count, call.view()::hold, row -> popped.add(Scored.kept(call.view(), row)));
+            set.removeThrough(
+                    end, count, popped.getLast().name(), popped.getLast().score());
+        }
         return popped;
     }
 

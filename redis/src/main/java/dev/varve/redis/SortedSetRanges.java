@@ -99,7 +99,7 @@ final class SortedSetRanges {
         long count = set == null ? 0 : ranks.count(set.size());
         Pairs.begin(out, count, query.withScores());
         if (set != null) {
-            set.visit(query.from(), ranks.first(set.size()), count, row -> {
+            set.visit(query.from(), ranks.first(set.size()), count, call.view()::hold, row -> {
                 new Scored(set.name(row), SortedSet.score(row)).write(out, query.withScores());
                 return true;
             });
@@ -125,7 +125,8 @@ final class SortedSetRanges {
             SortedSet set = SortedSetCommands.set(call, key);
             return set == null
                     ? _ -> {}
-                    : visitor -> set.visit(query.from(), ranks.first(set.size()), ranks.count(set.size()), visitor);
+                    : visitor -> set.visit(
+                            query.from(), ranks.first(set.size()), ranks.count(set.size()), call.view()::hold, visitor);
         }
         Range range = query.from() == FIRST
                 ? range(call, query.by(), call.bytes(key + 1), call.bytes(key + 2))
@@ -134,7 +135,7 @@ final class SortedSetRanges {
         long countMax = query.limit() < 0 ? Long.MAX_VALUE : query.limit();
         return set == null || query.offset() < 0
                 ? _ -> {}
-                : visitor -> set.visit(range, query.from(), query.offset(), countMax, visitor);
+                : visitor -> set.visit(range, query.from(), query.offset(), countMax, call.view()::hold, visitor);
     }
 
     private static void count(Call call, ReplyWriter out, By by) {
@@ -150,7 +151,7 @@ final class SortedSetRanges {
         if (set != null && count == set.size()) {
             call.view().delete(call.key(1));
         } else if (set != null && count > 0) {
-            set.remove(FIRST, ranks.first(set.size()), count);
+            set.remove(ranks.first(set.size()), count, call.view()::hold);
         }
         out.integer(call.emitIfAny(KeyEvent.ZREMRANGEBYRANK, count));
     }

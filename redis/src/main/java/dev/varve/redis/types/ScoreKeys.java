@@ -6,8 +6,10 @@ import java.util.Arrays;
 /** The suffixes that sort the members of a sorted set by score, and then by name. */
 final class ScoreKeys {
 
+    /** The index of the name in a suffix. */
+    static final int NAME_OFFSET = 1 + Double.BYTES;
+
     private static final byte KIND = 2;
-    private static final int NAME_OFFSET = 1 + Double.BYTES;
     private static final byte[] NO_NAME = {};
 
     private ScoreKeys() {}

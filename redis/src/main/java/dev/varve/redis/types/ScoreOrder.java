@@ -3,15 +3,18 @@ package dev.varve.redis.types;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Rows.Row;
 import dev.varve.commands.operations.Rows.Visitor;
+import dev.varve.redis.types.Range.Border;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The members of a sorted set in the order of their scores.
+ * The members of a sorted set in the order of their scores, and then of their names. That is the order of their rows,
+ * except within a group of {@link Ties}. So a rank leads to the same group in both orders. No span ends within a group.
  *
  * <p>Invariant: the head has the lowest and the highest suffix, exactly. Every scan is clipped to them, so it never
  * passes the tombstones of earlier pops. A range outside them reads nothing, and a member at an end needs no scan.
@@ -23,6 +26,15 @@ final class ScoreOrder {
 
     /** A search for a rank goes so many times faster from the end that is likely to be nearer. */
     private static final int RANK_PREFERENCE = 4;
+
+    /** A member of the set. */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    record Member(byte[] name, double score) {
+
+        byte[] suffix() {
+            return ScoreKeys.of(score, Names.shortened(name));
+        }
+    }
 
     private final Rows rows;
 
@@ -130,7 +142,7 @@ final class ScoreOrder {
     }
 
     /** Returns the suffix of a border. For a long name, the span then has all names with the same beginning. */
-    private static byte[] suffix(double score, Range.Border border, End end) {
+    private static byte[] suffix(double score, Border border, End end) {
         byte[] name = border.name();
         if (Names.isLong(name) && border.side() != Range.Side.ABOVE_ALL) {
             int length = end == End.FIRST ? Names.SHORT_BYTES_MAX : 2 * Names.SHORT_BYTES_MAX;
@@ -145,12 +157,34 @@ final class ScoreOrder {
         };
     }
 
-    /** Returns the rows from a rank on, which exists and counts from one end, up to the other end. */
-    Span spanFrom(End from, long rank) {
-        byte[] start = suffixAt(from, rank);
-        return from == End.FIRST
-                ? new Span(start, ScoreKeys.successor(end(End.LAST)), null)
-                : new Span(end(End.FIRST), ScoreKeys.successor(start), null);
+    /**
+     * Returns the rows from one member to another, inclusive, in ascending parts. Only ties need a filter.
+     *
+     * @param lowest null for the lowest member of the set
+     * @param highest null for the highest one
+     */
+    List<Span> spans(@Nullable Member lowest, @Nullable Member highest) {
+        byte[] low = lowest == null ? end(End.FIRST) : lowest.suffix();
+        byte[] high = highest == null ? end(End.LAST) : highest.suffix();
+        Border min = lowest == null ? Border.BELOW_ALL : new Border(Range.Side.BELOW_NAME, lowest.name());
+        Border max = highest == null ? Border.ABOVE_ALL : new Border(Range.Side.ABOVE_NAME, highest.name());
+        if (Ties.are(low, high)) {
+            return List.of(Ties.span(low, new Range.Lexical(min, max)));
+        }
+        Span middle = new Span(low, ScoreKeys.successor(high), null);
+        List<Span> parts = new ArrayList<>(3);
+        if (Names.isLong(min.name())) {
+            parts.add(Ties.span(low, new Range.Lexical(min, Border.ABOVE_ALL)));
+            middle = middle.beside(End.LAST, parts.getFirst());
+        }
+        if (Names.isLong(max.name())) {
+            Span last = Ties.span(high, new Range.Lexical(Border.BELOW_ALL, max));
+            parts.add(middle.beside(End.FIRST, last));
+            parts.add(last);
+        } else {
+            parts.add(middle);
+        }
+        return parts;
     }
 
     private byte[] suffixAt(End from, long rank) {
@@ -212,7 +246,7 @@ final class ScoreOrder {
 
     private long countEach(Span span) {
         long[] count = {0};
-        visit(span, End.FIRST, _ -> ++count[0] > 0);
+        scan(span, End.FIRST, _ -> ++count[0] > 0);
         return count[0];
     }
 
@@ -221,11 +255,26 @@ final class ScoreOrder {
         return isBelow(span.from(), span.to()) ? rows.count(span.from(), span.to(), readsMax) : 0;
     }
 
+    /** Returns the number of members below one that exists. */
+    long rank(Member member) {
+        byte[] suffix = member.suffix();
+        long[] rank = {rowsBelow(suffix)};
+        if (Ties.arePossible(suffix)) {
+            scan(Ties.span(suffix, null), End.FIRST, row -> {
+                if (!Arrays.equals(row.suffix(), suffix)) {
+                    rank[0] += (isBelow(row.value(), member.name()) ? 1 : 0) - (isBelow(row.suffix(), suffix) ? 1 : 0);
+                }
+                return true;
+            });
+        }
+        return rank[0];
+    }
+
     /**
-     * Returns the number of members below a suffix that exists. Members that were never counted must be read, and the
+     * Returns the number of rows below a suffix that exists. Rows that were never counted must be read, and the
      * nearer end is unknown. So both sides take turns with growing steps. The scores suggest which one to prefer.
      */
-    long rank(byte[] suffix) {
+    private long rowsBelow(byte[] suffix) {
         byte[] lowest = end(End.FIRST);
         byte[] highest = end(End.LAST);
         if (Arrays.equals(suffix, highest)) {
@@ -247,24 +296,58 @@ final class ScoreOrder {
         }
     }
 
-    /** Visits at least one and up to so many members of a span, beginning at one end, after skipping some. */
-    void visit(Span span, End from, long skipped, long countMax, Visitor visitor) {
+    /** Visits at least one member in order, beginning at a rank that exists and counts from one end. */
+    void visit(End from, long rank, long count, LongConsumer memory, Visitor visitor) {
+        visitFrom(span(Range.ALL), from, suffixAt(from, rank), count, memory, visitor);
+    }
+
+    /** Visits at least one and up to so many members of a span in order, beginning at one end, after skipping some. */
+    void visit(Span span, End from, long skipped, long countMax, LongConsumer memory, Visitor visitor) {
         Span inner = skipped == 0 ? null : unfiltered(span);
         long left = inner == null ? 0 : skipped - countEach(span.beside(from, inner));
         if (inner == null || left <= 0) {
-            visit(span, from, new Window(skipped, countMax, visitor));
+            visit(span, from, memory, new Window(skipped, countMax, visitor));
             return;
         }
         byte[] start = suffixAt(inner, from, left);
         if (start != null) {
-            visit(span.startingAt(from, start), from, new Window(0, countMax, visitor));
+            visitFrom(span, from, start, countMax, memory, visitor);
         } else if (span.filter() != null) {
-            visit(span.beside(from.opposite(), inner), from, new Window(left - count(inner), countMax, visitor));
+            Span rest = span.beside(from.opposite(), inner);
+            visit(rest, from, memory, new Window(left - count(inner), countMax, visitor));
         }
     }
 
-    /** Visits the members of a span, beginning at one end. */
-    void visit(Span span, End from, Visitor visitor) {
+    /** Visits the members of a span, from the one whose rank is the position of a row. */
+    private void visitFrom(Span span, End from, byte[] start, long countMax, LongConsumer memory, Visitor visitor) {
+        Span rest = span.startingAt(from, start);
+        long skipped = 0;
+        if (Ties.arePossible(start)) {
+            Span ties = Ties.span(start, null);
+            skipped = count(clipped(ties.beside(from, rest)), Long.MAX_VALUE);
+            rest = span.startingAt(from, from == End.FIRST ? ties.from() : ties.to());
+        }
+        visit(rest, from, memory, new Window(skipped, countMax, visitor));
+    }
+
+    private void visit(Span span, End from, LongConsumer memory, Window window) {
+        while (true) {
+            UntilTie untied = new UntilTie(rows, window);
+            scan(span, from, untied);
+            byte[] tie = untied.finish();
+            if (tie == null) {
+                return;
+            }
+            Span ties = Ties.span(tie, span.filter());
+            if (!new Ties(rows, tie, pass -> scan(ties, End.FIRST, pass), from, memory).visit(window)) {
+                return;
+            }
+            span = span.beside(from.opposite(), ties);
+        }
+    }
+
+    /** Visits the members of a span in the order of their rows, beginning at one end. */
+    void scan(Span span, End from, Visitor visitor) {
         Range.Lexical filter = span.filter();
         Visitor filtered = filter == null ? visitor : row -> !filter.contains(name(row)) || visitor.visit(row);
         byte[] near = end(from);

@@ -3,14 +3,19 @@ package dev.varve.redis.types;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Rows.Row;
 import dev.varve.commands.operations.Rows.Visitor;
+import dev.varve.redis.types.ScoreOrder.Member;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A sorted set: two rows for each member. One is found by the name, and holds the score. The other one is sorted by the
  * score, and holds the whole name if that is long. {@link ScoreOrder} reads the rows of the second kind.
+ *
+ * <p>Methods that may have to sort {@link Ties} take a {@code memory}. It counts the bytes that they keep meanwhile,
+ * and gets a negative number when they are freed.
  */
 public final class SortedSet extends NamedCollection {
 
@@ -83,9 +88,36 @@ public final class SortedSet extends NamedCollection {
         return remove(order.span(range), End.FIRST, Long.MAX_VALUE);
     }
 
-    /** Removes so many members that exist, beginning at a rank that counts from one end. */
-    public void remove(End from, long rank, long count) {
-        remove(order.spanFrom(from, rank), from, count);
+    /** Removes so many members that exist, beginning at a rank. */
+    public void remove(long rank, long count, LongConsumer memory) {
+        Member lowest = rank == 0 ? null : keep(rank, memory);
+        Member highest = rank + count == size() ? null : keep(rank + count - 1, memory);
+        remove(order.spans(lowest, highest), End.FIRST, count);
+        memory.accept(-(lowest == null ? 0L : lowest.name().length) - (highest == null ? 0 : highest.name().length));
+    }
+
+    private Member keep(long rank, LongConsumer memory) {
+        List<Member> found = new ArrayList<>(1);
+        order.visit(End.FIRST, rank, 1, memory, row -> found.add(new Member(nameOf(row), score(row))));
+        memory.accept(found.getFirst().name().length);
+        return found.getFirst();
+    }
+
+    /** Removes so many members at one end. The last of them has this name and this score. */
+    public void removeThrough(End from, long count, byte[] name, double score) {
+        Member last = new Member(name, score);
+        remove(
+                from == End.FIRST
+                        ? order.spans(null, last)
+                        : order.spans(last, null).reversed(),
+                from,
+                count);
+    }
+
+    private void remove(List<Span> spans, End from, long count) {
+        for (Span span : spans) {
+            count -= remove(span, from, count);
+        }
     }
 
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
@@ -96,7 +128,7 @@ public final class SortedSet extends NamedCollection {
         while (count < countMax && size() > 0) {
             long wanted = Math.min(BATCH_ROWS, countMax - count);
             List<Removed> batch = new ArrayList<>();
-            order.visit(span, from, new Window(0, wanted, row -> {
+            order.scan(span, from, new Window(0, wanted, row -> {
                 byte[] name = name(row);
                 return batch.add(new Removed(Names.suffix(name), row.suffix(), Names.isLong(name) ? name.length : 0));
             }));
@@ -137,27 +169,29 @@ public final class SortedSet extends NamedCollection {
 
     /** Returns the number of members below one that exists with this score. */
     public long rank(byte[] name, double score) {
-        return order.rank(ScoreKeys.of(score, Names.shortened(name)));
+        return order.rank(new Member(name, score));
     }
 
     /** Visits up to so many members of a range, beginning at one end, after skipping some. */
-    public void visit(Range range, End from, long skipped, long countMax, Visitor visitor) {
+    public void visit(Range range, End from, long skipped, long countMax, LongConsumer memory, Visitor visitor) {
         if (countMax > 0 && skipped < size()) {
-            order.visit(order.span(range), from, skipped, countMax, visitor);
+            order.visit(order.span(range), from, skipped, countMax, memory, visitor);
         }
     }
 
     /** Visits so many members that exist, beginning at a rank that counts from one end. */
-    public void visit(End from, long rank, long count, Visitor visitor) {
+    public void visit(End from, long rank, long count, LongConsumer memory, Visitor visitor) {
         if (count > 0) {
-            order.visit(order.spanFrom(from, rank), from, new Window(0, count, visitor));
+            order.visit(from, rank, count, memory, visitor);
         }
     }
 
-    /** Visits the members in ascending order. */
+    /** Visits the members by ascending score. Long members with equal scores may come in any order. */
     @Override
     public void forEach(Visitor visitor) {
-        visit(End.FIRST, 0, size(), visitor);
+        if (size() > 0) {
+            order.scan(order.span(Range.ALL), End.FIRST, new Window(0, size(), visitor));
+        }
     }
 
     @Override

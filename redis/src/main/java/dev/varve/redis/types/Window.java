@@ -17,8 +17,27 @@ final class Window implements Visitor {
         this.visitor = visitor;
     }
 
+    /** Returns how many rows are still to be skipped. */
+    long skipped() {
+        return skipped;
+    }
+
+    /** Returns how many rows the visitor may still get. */
+    long remaining() {
+        return remaining;
+    }
+
+    /** Skips rows that were only counted, at most {@link #skipped}. */
+    void skip(long rows) {
+        skipped -= rows;
+    }
+
     @Override
     public boolean visit(Row row) {
-        return skipped-- > 0 || (visitor.visit(row) && --remaining > 0);
+        if (skipped > 0) {
+            skipped--;
+            return true;
+        }
+        return visitor.visit(row) && --remaining > 0;
     }
 }

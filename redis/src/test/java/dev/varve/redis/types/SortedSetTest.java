@@ -37,6 +37,8 @@ class SortedSetTest {
     private final SortedSet set = new SortedSet(rows);
     private final Map<String, Double> model = new HashMap<>();
     private final Random random = new Random(1);
+    private long heldBytes;
+    private long heldBytesMax;
 
     @Test
     void randomChangesAgreeWithAJavaMap() {
@@ -52,7 +54,11 @@ class SortedSetTest {
                 readOrRemove(name);
             }
             List<String> ordered = ordered();
-            assertThat(names(set::forEach)).as("step %d", step).isEqualTo(ordered);
+            assertThat(names(visitor -> set.visit(End.FIRST, 0, set.size(), this::hold, visitor)))
+                    .as("step %d", step)
+                    .isEqualTo(ordered);
+            assertThat(names(set::forEach)).containsExactlyInAnyOrderElementsOf(ordered);
+            assertThat(heldBytes).isZero();
             assertThat(rows.count()).isEqualTo(2L * model.size());
             if (model.containsKey(name)) {
                 assertThat(set.rank(bytes(name), scoreOf(name))).isEqualTo(ordered.indexOf(name));
@@ -72,18 +78,23 @@ class SortedSetTest {
                 ordered.stream().filter(member -> contains(range, member)).toList();
         assertThat(set.count(range)).isEqualTo(inRange.size());
         int skipped = random.nextInt(inRange.size() + 2);
-        assertThat(names(visitor -> set.visit(range, from, skipped, count, visitor)))
+        assertThat(names(visitor -> set.visit(range, from, skipped, count, this::hold, visitor)))
                 .isEqualTo(inRange.stream().skip(skipped).limit(count).toList());
-        assertThat(names(visitor -> set.visit(from, rank, count, visitor)))
+        assertThat(names(visitor -> set.visit(from, rank, count, this::hold, visitor)))
                 .isEqualTo(ordered.subList(rank, rank + count));
-        switch (random.nextInt(4)) {
+        switch (random.nextInt(5)) {
             case 0 -> {
                 assertThat(set.remove(range)).isEqualTo(inRange.size());
                 inRange.forEach(model::remove);
             }
             case 1 -> {
-                set.remove(from, rank, count);
-                ordered.subList(rank, rank + count).forEach(model::remove);
+                set.remove(rank, Math.max(1, count), this::hold);
+                ordered().subList(rank, rank + Math.max(1, count)).forEach(model::remove);
+            }
+            case 2 -> {
+                String last = ordered.get(Math.max(1, count) - 1);
+                set.removeThrough(from, Math.max(1, count), bytes(last), scoreOf(last));
+                ordered.subList(0, Math.max(1, count)).forEach(model::remove);
             }
             default -> assertThat(set.remove(bytes(name))).isEqualTo(model.remove(name) != null);
         }
@@ -94,7 +105,7 @@ class SortedSetTest {
         fill(10);
         for (int job = 10; job < 3000; job++) {
             set.put(bytes("" + job), null, job);
-            set.remove(End.FIRST, 0, 1);
+            pop(End.FIRST, 1);
         }
         assertThat(rows.scannedTombstones).isZero();
         assertThat(rows.scannedRows).isEqualTo(2990);
@@ -103,8 +114,9 @@ class SortedSetTest {
     @Test
     void theHeadAnswersForTheEndsAndForRangesOutsideThem() {
         fill(100);
-        assertThat(names(visitor -> set.visit(End.LAST, 0, 1, visitor))).containsExactly("99");
-        assertThat(names(visitor -> set.visit(Range.ALL, End.FIRST, 0, 1, visitor)))
+        assertThat(names(visitor -> set.visit(End.LAST, 0, 1, this::hold, visitor)))
+                .containsExactly("99");
+        assertThat(names(visitor -> set.visit(Range.ALL, End.FIRST, 0, 1, this::hold, visitor)))
                 .containsExactly("0");
         assertThat(set.count(new Range.Scores(-9, false, 0, true))).isZero();
         assertThat(set.count(Range.ALL)).isEqualTo(100);
@@ -114,7 +126,8 @@ class SortedSetTest {
     @Test
     void aRangeByRankIsFoundFromTheNearerEnd() {
         fill(5000);
-        assertThat(names(visitor -> set.visit(End.FIRST, 4997, 2, visitor))).containsExactly("4997", "4998");
+        assertThat(names(visitor -> set.visit(End.FIRST, 4997, 2, this::hold, visitor)))
+                .containsExactly("4997", "4998");
         assertThat(rows.scannedRows).isLessThan(10);
     }
 
@@ -122,7 +135,7 @@ class SortedSetTest {
     void aRemovalOfManyMembersKeepsTheEndsExact() {
         fill(5000);
         assertThat(set.remove(new Range.Scores(0, false, 2048, true))).isEqualTo(2048);
-        set.remove(End.LAST, 0, 2950);
+        pop(End.LAST, 2950);
         rows.resetCounts();
         assertThat(names(set::forEach)).containsExactly("2048", "2049");
         assertThat(rows.scannedTombstones).isZero();
@@ -131,8 +144,8 @@ class SortedSetTest {
     @Test
     void theSearchForANewEndStartsBehindTheRemovedMembers() {
         fill(100);
-        set.remove(End.FIRST, 0, 10);
-        set.remove(End.LAST, 0, 10);
+        pop(End.FIRST, 10);
+        pop(End.LAST, 10);
         assertThat(rows.scannedTombstones).isZero();
         assertThat(names(set::forEach)).hasSize(80).startsWith("10").endsWith("89");
     }
@@ -158,6 +171,79 @@ class SortedSetTest {
         String lowest = "023FFFFFFFFFFFFFFF61";
         assertThat(rows.get(HexFormat.of().parseHex(lowest))).isEmpty();
         assertThat(rows.fields()).asHexString().isEqualTo("000A" + lowest + "02BFF0000000000000313233343536373839");
+    }
+
+    @Test
+    void tiesThatExceedTheMemoryOfAPassComeInOrder() {
+        List<String> ties = fillTies(400, 0, 60_000);
+        assertThat(names(visitor -> set.visit(End.FIRST, 1, 400, this::hold, visitor))
+                        .equals(ties))
+                .isTrue();
+        for (int rank = 0; rank < 400; rank += 57) {
+            int first = rank;
+            List<String> found = names(visitor -> set.visit(End.LAST, first + 1, 1, this::hold, visitor));
+            assertThat(found.stream().map(ties::indexOf)).containsExactly(399 - rank);
+        }
+        set.remove(101, 250, this::hold);
+        ties.subList(100, 350).clear();
+        assertThat(names(visitor -> set.visit(End.FIRST, 1, 150, this::hold, visitor))
+                        .equals(ties))
+                .isTrue();
+        assertThat(heldBytesMax).isBetween(3L << 20, 5L << 20);
+        assertThat(heldBytes).isZero();
+    }
+
+    @Test
+    void tiesThatDifferOnlyAfterWhatAPassKeepsComeInOrder() {
+        List<String> ties = fillTies(20, 70_000, 0);
+        List<String> found = names(visitor -> set.visit(End.LAST, 4, 10, this::hold, visitor));
+        assertThat(found.stream().map(ties::indexOf)).containsExactly(16, 15, 14, 13, 12, 11, 10, 9, 8, 7);
+        assertThat(heldBytes).isZero();
+    }
+
+    @Test
+    void anOffsetAmongTiesTakesFewPasses() {
+        List<String> ties = fillTies(2000, 0, 60_000); // The offset has the names of 14 passes.
+        List<String> found = names(visitor -> set.visit(Range.ALL, End.FIRST, 1901, 1, this::hold, visitor));
+        assertThat(found.stream().map(ties::indexOf)).containsExactly(1900);
+        assertThat(rows.scannedRows).isLessThan(9 * 2000);
+    }
+
+    @Test
+    void longMembersWithoutTiesAreReadOnce() {
+        for (int i = 0; i < 1000; i++) {
+            set.put(bytes("n".repeat(300) + i), null, i);
+        }
+        rows.resetCounts();
+        assertThat(names(visitor -> set.visit(End.FIRST, 0, 10, this::hold, visitor)))
+                .hasSize(10);
+        assertThat(rows.scans).isEqualTo(1);
+        assertThat(rows.scannedRows).isEqualTo(10);
+    }
+
+    /** Adds one group of ties between two short members, and returns it in order. */
+    private List<String> fillTies(int members, int commonBytes, int laterBytes) {
+        List<String> ties = new ArrayList<>();
+        for (int i = 0; i < members; i++) {
+            ties.add("n".repeat(256 + commonBytes) + (10_000 + i) + "x".repeat(random.nextInt(laterBytes + 1)));
+            set.put(bytes(ties.getLast()), null, 0);
+        }
+        set.put(bytes("a"), null, 0);
+        set.put(bytes("z"), null, 0);
+        rows.resetCounts();
+        return ties;
+    }
+
+    private void hold(long bytes) {
+        heldBytes += bytes;
+        heldBytesMax = Math.max(heldBytesMax, heldBytes);
+    }
+
+    /** Removes members that {@link #fill} has added. */
+    private void pop(End from, int count) {
+        double end = ScoreKeys.score(new ScoreOrder(rows).end(from));
+        int last = (int) end + from.inwards() * (count - 1);
+        set.removeThrough(from, count, bytes("" + last), last);
     }
 
     private void fill(int members) {
@@ -200,11 +286,8 @@ class SortedSetTest {
     }
 
     private List<String> ordered() {
-        Map<String, String> shortened = new HashMap<>();
         return model.keySet().stream()
-                .sorted(Comparator.comparingDouble(this::scoreOf)
-                        .thenComparing(
-                                name -> shortened.computeIfAbsent(name, _ -> text(Names.shortened(bytes(name))))))
+                .sorted(Comparator.comparingDouble(this::scoreOf).thenComparing(Comparator.naturalOrder()))
                 .toList();
     }
 

@@ -59,6 +59,34 @@ class CollectionCommandsTest {
     }
 
     @Test
+    void membersThatDifferOnlyAfter256BytesComeInTheOrderOfTheirBytes() throws IOException {
+        String stem = "u".repeat(260);
+        for (int i = 0; i < 10; i++) {
+            call("ZADD ties 0 " + stem + i);
+        }
+        for (String line : List.of(
+                "ZRANGE ties 0 -1 => 0123456789",
+                "ZREVRANGE ties 2 4 => 765",
+                "ZRANGEBYLEX ties (~3 + LIMIT 1 2 => 56",
+                "ZREVRANGEBYSCORE ties 0 0 LIMIT 3 2 => 65",
+                "SORT ties BY nosort LIMIT 1 3 => 123",
+                "ZRANGESTORE part ties 4 5 => :2",
+                "ZRANGE part 0 -1 => 45",
+                "ZRANK ties ~2 => :2",
+                "ZREVRANK ties ~2 => :7",
+                "ZLEXCOUNT ties [~2 (~7 => :5",
+                "ZREMRANGEBYRANK ties 3 5 => :3",
+                "ZPOPMIN ties 2 => 0010",
+                "ZPOPMAX ties => 90",
+                "ZRANGE ties 0 -1 => 2678")) {
+            String[] parts = line.split(" => ", -1);
+            var reply = call(parts[0].replace("~", stem));
+            String found = reply.elements().isEmpty() ? reply.text() : String.join("", strings(reply));
+            assertThat(found.replace(stem, "")).as(parts[0]).isEqualTo(parts[1]);
+        }
+    }
+
+    @Test
     void drawsAreDistinctEvenIfAllNamesHaveOneChecksum() throws IOException {
         List<String> members = fill("SADD alike", 400, i -> withOwnChecksum("m" + i));
         assertThat(strings(call("SRANDMEMBER alike 20")))

@@ -22,12 +22,16 @@ abstract class RandomCollections extends RandomFamily {
         return large ? 200 : 12;
     }
 
-    /** Returns a member. Some are numbers, some are not ASCII, and some are too long to stand for themselves. */
+    /**
+     * Returns a member. Some are numbers, and some are not ASCII. Some are too long to stand for themselves, and differ
+     * at their start or only at their end.
+     */
     final String member(int number) {
         return switch (number % 6) {
             case 0, 1 -> Integer.toString(number - 5);
             case 2 -> "\u00ff\0" + number;
             case 3 -> large ? number + "-".repeat(250 + number % 12) : "m".repeat(number / 6);
+            case 4 -> large ? "-".repeat(254 + number % 4) + number : "m" + number;
             default -> "m" + number;
         };
     }
