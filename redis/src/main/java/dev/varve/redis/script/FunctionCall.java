@@ -73,9 +73,9 @@ final class FunctionCall extends LuaCall {
         return run(
                 view,
                 script,
+                readOnly,
                 out,
-                (limits, chunk) -> new ScriptRun(scripts, view, limits, arguments, readOnly)
-                        .runFunction(script, chunk, found.function().name(), out));
+                (run, chunk) -> run.runFunction(script, chunk, found.function().name(), out));
     }
 
     private Script cached(Library library, KeyView view) {
@@ -86,8 +86,8 @@ final class FunctionCall extends LuaCall {
 
     /** The result has the row of a library without its name and code, or an error. */
     private Result inspect(KeyView view, ReplyBytes out) {
-        return run(view, cached(new Library("", text, List.of()), view), out, (limits, chunk) -> {
-            Registry registry = new ScriptRun(scripts, view, limits, arguments, true).load(chunk);
+        return run(view, cached(new Library("", text, List.of()), view), true, out, (run, chunk) -> {
+            Registry registry = run.load(chunk);
             Library library = new Library("", new byte[0], registry.functions());
             if (library.functions().isEmpty()) {
                 throw new CommandException("ERR No functions registered");
@@ -100,8 +100,8 @@ final class FunctionCall extends LuaCall {
     }
 
     @Override
-    public EncodedOperation inPipeline() {
-        return new FunctionCall(scripts, text, arguments, flags | IN_PIPELINE, timeLimitMillis, origin);
+    LuaCall with(int flag) {
+        return new FunctionCall(scripts, text, arguments, flags | flag, timeLimitMillis, origin);
     }
 
     @Override

@@ -31,6 +31,9 @@ abstract sealed class LuaCall implements EncodedOperation, Origin.Publisher perm
 
     static final int IN_PIPELINE = 8;
 
+    /** The number of the result is 1 after {@link UndeclaredReads}. Version 0.6.0 ignores this flag. */
+    static final int REPORTS_READS = 128;
+
     final Scripts scripts;
 
     /** The number of keys, the keys and the values. */
@@ -95,11 +98,20 @@ abstract sealed class LuaCall implements EncodedOperation, Origin.Publisher perm
         return killed;
     }
 
+    /** Returns a copy with one more flag. */
+    abstract LuaCall with(int flag);
+
+    @Override
+    public final EncodedOperation inPipeline() {
+        return with(IN_PIPELINE);
+    }
+
     /** Returns the text that travels with the call, besides its arguments. */
     abstract byte[] sentText();
 
     /** Compiles a script if need be, and lets it write a reply, all within the limits. */
-    final Result run(KeyView view, Script script, ReplyBytes out, BiConsumer<RunLimits, Chunk> body) {
+    final Result run(KeyView view, Script script, boolean readOnly, ReplyBytes out, BiConsumer<ScriptRun, Chunk> body) {
+        UndeclaredReads reads = has(REPORTS_READS) ? new UndeclaredReads(keys) : null;
         try (RunLimits limits = new RunLimits(scripts, this, view, ScriptGroup.of(view))) {
             limits.begin();
             Chunk chunk = script.chunk();
@@ -107,13 +119,14 @@ abstract sealed class LuaCall implements EncodedOperation, Origin.Publisher perm
                 limits.needThread();
                 chunk = scripts.compile(script, new Meter(limits));
             }
-            body.accept(limits, chunk);
+            body.accept(new ScriptRun(scripts, view, limits, arguments, readOnly, reads), chunk);
         } catch (CommandException e) {
             out.error(e.reply());
         } catch (RunLimits.NotAlone e) {
             return Result.of(Result.Failure.SEND_AGAIN);
         }
-        return out.result();
+        Result reply = out.result();
+        return reads != null && reads.found() ? new Result(null, 1, reply.value()) : reply;
     }
 
     @Override

@@ -64,18 +64,18 @@ final class ScriptCall extends LuaCall {
             return Result.of(Result.Failure.SEND_AGAIN);
         }
         ReplyBytes out = new ReplyBytes(has(VERSION_3), view);
-        return run(view, called, out, (limits, chunk) -> {
+        return run(view, called, has(READ_ONLY), out, (run, chunk) -> {
             if (has(LOAD_ONLY)) {
                 out.bulk(name);
             } else {
-                new ScriptRun(scripts, view, limits, arguments, has(READ_ONLY)).run(called, chunk, out);
+                run.run(called, chunk, out);
             }
         });
     }
 
     @Override
-    public EncodedOperation inPipeline() {
-        return new ScriptCall(scripts, name, script, arguments, flags | IN_PIPELINE, timeLimitMillis, origin);
+    LuaCall with(int flag) {
+        return new ScriptCall(scripts, name, script, arguments, flags | flag, timeLimitMillis, origin);
     }
 
     @Override

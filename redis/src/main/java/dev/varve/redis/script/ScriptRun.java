@@ -50,6 +50,7 @@ final class ScriptRun {
     private final RunLimits limits;
     private final Meter meter;
     private final boolean readOnly;
+    private final @Nullable UndeclaredReads reads;
     private final LuaTable keys;
     private final LuaTable values;
     private final List<String> logLines = new ArrayList<>(0);
@@ -66,13 +67,23 @@ final class ScriptRun {
     /** The last error that stands for a limit. */
     private @Nullable LuaError limitError;
 
-    /** @param arguments the number of keys, the keys and the values */
-    ScriptRun(Scripts scripts, KeyView view, RunLimits limits, Arguments arguments, boolean readOnly) {
+    /**
+     * @param arguments the number of keys, the keys and the values
+     * @param reads null unless the client caches the reply
+     */
+    ScriptRun(
+            Scripts scripts,
+            KeyView view,
+            RunLimits limits,
+            Arguments arguments,
+            boolean readOnly,
+            @Nullable UndeclaredReads reads) {
         this.scripts = scripts;
         this.view = view;
         this.limits = limits;
         this.meter = new Meter(limits);
         this.readOnly = readOnly;
+        this.reads = reads;
         this.database = arguments.database();
         int firstValue = 1 + (int) arguments.number(0);
         this.keys = table(arguments, 1, firstValue);
@@ -185,6 +196,9 @@ final class ScriptRun {
             throw new CommandException("ERR Write commands are not allowed from read-only scripts.");
         }
         EmptyKey.check(command, call);
+        if (reads != null) {
+            reads.note(command, call);
+        }
         if (!hasWritten && command.has(Flag.WRITE)) { // As in Redis, the first write decides when memory is full.
             hasWritten = true;
             if (command.takesItems() || !command.has(Flag.DENY_OOM)) {

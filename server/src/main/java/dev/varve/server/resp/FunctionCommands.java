@@ -30,11 +30,12 @@ final class FunctionCommands {
 
     /** @param readOnly whether the command is {@code FCALL_RO} */
     static RespCommand.Planner fcall(boolean readOnly) {
-        return (connection, arguments) -> connection
-                .server()
-                .scripts()
-                .functions()
-                .call(arguments, readOnly, connection.session().version3());
+        return (connection, arguments) -> {
+            Functions functions = connection.server().scripts().functions();
+            return TrackingClient.script(
+                    connection,
+                    functions.call(arguments, readOnly, connection.session().version3()));
+        };
     }
 
     static void function(RespConnection connection, Request request, Arguments arguments) {

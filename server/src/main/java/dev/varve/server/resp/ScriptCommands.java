@@ -48,8 +48,14 @@ final class ScriptCommands {
                 throw Scripts.unknown();
             }
             loads.add(script);
-            return server.scripts()
-                    .call(script, arguments, readOnly, connection.session().version3());
+            return TrackingClient.script(
+                    connection,
+                    server.scripts()
+                            .call(
+                                    script,
+                                    arguments,
+                                    readOnly,
+                                    connection.session().version3()));
         };
     }
 

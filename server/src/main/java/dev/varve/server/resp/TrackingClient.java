@@ -3,6 +3,8 @@ package dev.varve.server.resp;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.operations.Operation;
 import dev.varve.redis.Database;
+import dev.varve.redis.Plan;
+import dev.varve.redis.script.UndeclaredReads;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
@@ -171,12 +173,7 @@ final class TrackingClient implements Tracking.Cache {
      */
     void runs(PipedCommand command) {
         use(command.caller);
-        boolean tracks = switch (options.mode()) {
-            case DEFAULT -> true;
-            case BCAST -> false;
-            case OPTIN -> isException;
-            case OPTOUT -> !wasException;
-        };
+        boolean tracks = tracksReads();
         long after = answered + unanswered.size() + 1;
         boolean matters = false;
         int keyBytesMax = connection.server().limits().keyBytesMax();
@@ -213,6 +210,27 @@ final class TrackingClient implements Tracking.Cache {
         if (matters) {
             command.isTracked = true;
             unanswered.add(command);
+        }
+    }
+
+    private boolean tracksReads() {
+        return switch (options.mode()) {
+            case DEFAULT -> true;
+            case BCAST -> false;
+            case OPTIN -> isException;
+            case OPTOUT -> !wasException;
+        };
+    }
+
+    /** Completes the plan of a script. If it reads an undeclared key, all keys are invalidated after its reply. */
+    static Plan script(RespConnection connection, Plan call) {
+        TrackingClient client = connection.tracking();
+        return client == null || !client.tracksReads() ? call : UndeclaredReads.reporting(call, client::readUndeclared);
+    }
+
+    private void readUndeclared() {
+        if (!closed) {
+            hold(ALL, 0, answered + unanswered.size());
         }
     }
 
@@ -275,8 +293,8 @@ final class TrackingClient implements Tracking.Cache {
                     tracker.answered(operation.keys(), answered);
                 }
             }
-            sendHeld();
         }
+        sendHeld();
     }
 
     /** Called some times a second. */

@@ -70,6 +70,19 @@ class TrackingTest extends WaitingFixture {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"EVAL", "EVAL_RO"})
+    void aScriptThatReadsAnUndeclaredKeyEmptiesTheCacheAfterItsReply(String command) throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        String script = command + " return(redis.call('exists','b')) ";
+
+        send(client, script + "2 c b", "PING", script + "1 a", "PING", script + "0", "PING");
+
+        for (String reply : List.of(":0", "+PONG", ":0", ALL, "+PONG", ":0", ALL, "+PONG")) {
+            assertThat(next(client)).isEqualTo(reply);
+        }
+    }
+
     @Test
     void aRangeDeleteEmptiesOnlyTheCachesThatItConcerns() throws Exception {
         RedisSocket inside = tracking(connect(), "");
