@@ -421,7 +421,7 @@ class ShardedWritesTest {
     }
 
     @Test
-    void waitCountsTheReplicasOfTheLastHomeOnEveryNode() throws IOException {
+    void waitCountsTheReplicasOnEveryNode() throws IOException {
         for (String node : cluster.nodes()) {
             try (RedisSocket client = cluster.redis(node)) {
                 assertThat(replies(client, "SET h-wait 1", "WAIT 2 0", "WAIT 3 100"))

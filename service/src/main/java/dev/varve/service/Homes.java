@@ -22,14 +22,6 @@ public final class Homes {
     /** Stands for the shard of a command with keys in several shards. */
     public static final int SPANNING = -1;
 
-    /**
-     * An answered write.
-     *
-     * @param home the key by which it has found its shard
-     */
-    @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    public record Written(byte[] home, long revision) {}
-
     private static final byte[] FIRST_KEY = {};
 
     private final Shards shards;
@@ -101,10 +93,5 @@ public final class Homes {
         return !command.heldRanges().isEmpty()
                 || command.sizeBytes() > ForwardingTurns.FREE_BYTES
                 || command.keys().stream().anyMatch(key -> !Arrays.equals(key, home));
-    }
-
-    /** Returns how many replicas, besides the first one, certainly have an answered write of a sharded cluster. */
-    public int majorityOthers(Written write) {
-        return shards.router().majorityOthers(write.home);
     }
 }

@@ -397,19 +397,18 @@ public final class ShardRouter {
 
     // ---- Replicas ----
 
-    /** Returns how many replicas, besides the first one, certainly have an answered write with this home key. */
-    public int majorityOthers(byte[] home) {
-        return Math.max(0, nodes(shardWith(home)).size() - 1) / 2; // The target of a move may be among the nodes.
+    /** Returns how many replicas, besides the first one, certainly have an answered write of a shard. */
+    public int majorityOthers(int shard) {
+        return Math.max(0, nodes(shard).size() - 1) / 2; // The target of a move may be among the nodes.
     }
 
     /**
-     * Counts the replicas, besides the first one, that have applied a revision in the shard of a key.
+     * Counts the replicas, besides the first one, that have applied a revision of a shard.
      *
      * @param callback receives the count once it is at least {@code wanted}, else at the deadline; must not block
      */
     public void countApplied(
-            Tenant tenant, byte[] home, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
-        int shard = shardWith(home);
+            Tenant tenant, int shard, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
         AppliedQuestions others = lane(shard).applied;
         ShardReplica local = host.replica(shard);
         Runnable withoutThisNode = () -> others.count(

@@ -46,8 +46,6 @@ final class PlanRunner {
     /** A pipeline is cut into at most so many parts by its shards. Beyond that, one spanning command is quicker. */
     private static final int PARTS_MAX = 4;
 
-    private static final byte[] FIRST_KEY = {};
-
     /** Receives the end of an {@link #attempt}. */
     @FunctionalInterface
     interface Attempt {
@@ -86,10 +84,6 @@ final class PlanRunner {
     private boolean wasSplit;
 
     private boolean proceeding;
-
-    // The last write that has changed something.
-    private byte[] lastHome = FIRST_KEY;
-    private long lastRevision;
 
     PlanRunner(RespConnection connection) {
         this.connection = connection;
@@ -158,11 +152,6 @@ final class PlanRunner {
     /** The time that a write may take without advancing. May be called from any thread. */
     long writeNanos() {
         return Math.min(WRITE_NANOS, connection.requestNanos());
-    }
-
-    /** Returns the last write of this connection that has changed something; its revision is 0 if there is none. */
-    Homes.Written lastWrite() {
-        return new Homes.Written(lastHome, lastRevision);
     }
 
     /** Returns whether a command that is not answered yet could wait for the memory that a later one wants. */
@@ -348,12 +337,6 @@ final class PlanRunner {
             connection.advanced(nanos);
         }
         countedNanos = nanos - countedNanos > 0 ? nanos : countedNanos;
-    }
-
-    /** The pipeline has changed something. */
-    void wrote(byte[] home, long revision) {
-        lastHome = home;
-        lastRevision = revision;
     }
 
     /** Another pipeline goes on with the same commands. */

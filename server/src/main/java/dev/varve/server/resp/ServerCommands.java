@@ -6,12 +6,16 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
-import dev.varve.service.Homes;
+import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
+import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.waits.ShardCopies;
 import java.util.Collection;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 
 /** The commands that tell about the server, and those that clients send to find out what it can do. */
 final class ServerCommands {
@@ -43,34 +47,37 @@ final class ServerCommands {
             @Override
             void begin(ReadTerms terms) {
                 int certain = majorityOthers(connection); // All earlier commands are answered by now.
-                connection
-                        .server()
-                        .keys()
-                        .replicas(
-                                connection.login().caller(),
-                                connection.plans().lastWrite(),
-                                wanted <= certain ? 0 : wanted,
-                                until,
-                                terms,
-                                this,
-                                count -> {
-                                    // The client chose to wait.
-                                    connection
-                                            .reader()
-                                            .countFrom(
-                                                    request, connection.loop().now());
-                                    reply(Long.BYTES, out -> waited(out, arguments, Math.max(count, certain)));
-                                });
+                IntConsumer counted = count -> {
+                    connection.reader().countFrom(request, connection.loop().now()); // The client chose to wait.
+                    reply(Long.BYTES, out -> waited(out, arguments, Math.max(count, certain)));
+                };
+                Caller caller = connection.login().caller();
+                KeyValueService keys = connection.server().keys();
+                if (!keys.homes().isSharded()) {
+                    keys.replicas(caller, wanted <= certain ? 0 : wanted, until, terms, this, counted);
+                } else if (wanted <= certain) {
+                    counted.accept(certain);
+                } else {
+                    Executor suspended = suspend();
+                    copies(connection)
+                            .count(
+                                    caller.tenant(),
+                                    wanted,
+                                    until,
+                                    count -> suspended.execute(() -> counted.accept(count)));
+                }
             }
         }.start(Consistency.LINEARIZABLE);
     }
 
-    /** Returns how many other replicas certainly have the last write of a connection. */
+    /** Returns how many other replicas certainly have each answered write. */
     private static int majorityOthers(RespConnection connection) {
-        Homes homes = connection.server().keys().homes();
-        return homes.isSharded()
-                ? homes.majorityOthers(connection.plans().lastWrite())
-                : connection.server().majorityOthers();
+        RespServer server = connection.server();
+        return server.keys().homes().isSharded() ? copies(connection).certain() : server.majorityOthers();
+    }
+
+    private static ShardCopies copies(RespConnection connection) {
+        return connection.server().services().waits().copies();
     }
 
     /** A transaction never waits. */

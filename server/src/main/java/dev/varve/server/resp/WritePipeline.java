@@ -329,8 +329,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     @Override
     protected void completed() {
         inFlight = false;
-        if (revision > 0 && home != null) {
-            connection.plans().wrote(home, revision);
+        if (revision > 0) {
             TrackingClient tracking = connection.tracking();
             long own = revision;
             for (int i = commands.size() - 1; tracking != null && i >= 0; i--) {

@@ -350,28 +350,14 @@ public final class KeyValueService {
     }
 
     /**
-     * Counts the other nodes that have every write that was answered before this call. A sharded cluster counts the
-     * replicas that have one write, less one.
+     * Counts the other nodes that have every write that was answered before this call. A sharded cluster has
+     * {@code ShardCopies} instead.
      *
-     * @param last the client's last write
      * @param wanted the count is reported as soon as it reaches this number, else when the wait is over
      * @param counted receives the count, on the thread of the request
      */
     public void replicas(
-            Caller caller,
-            Homes.Written last,
-            int wanted,
-            long waitUntilNanos,
-            ReadTerms terms,
-            ReadRequest request,
-            IntConsumer counted) {
-        if (shards.isSharded()) {
-            Executor suspended = request.suspend();
-            IntConsumer callback = count -> suspended.execute(() -> counted.accept(count));
-            shards.router()
-                    .countApplied(caller.tenant(), last.home(), last.revision(), wanted, waitUntilNanos, callback);
-            return;
-        }
+            Caller caller, int wanted, long waitUntilNanos, ReadTerms terms, ReadRequest request, IntConsumer counted) {
         read(caller, terms, request, reading -> {
             Executor suspended = request.suspend();
             reading.replica.countApplied(

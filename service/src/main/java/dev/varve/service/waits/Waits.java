@@ -6,7 +6,13 @@ import dev.varve.service.admin.Questions;
 import dev.varve.service.feeds.ShardLogs;
 
 /** The blocked commands, the subscribers and the caching clients of a node, and the memory that they share. */
-public record Waits(Waiters waiters, Channels channels, ChannelCensus census, Tracking tracking, WaitingMemory memory)
+public record Waits(
+        Waiters waiters,
+        Channels channels,
+        ChannelCensus census,
+        Tracking tracking,
+        ShardCopies copies,
+        WaitingMemory memory)
         implements AutoCloseable {
 
     /**
@@ -19,7 +25,12 @@ public record Waits(Waiters waiters, Channels channels, ChannelCensus census, Tr
         ChannelCensus census = ChannelCensus.of(channels, questions, logs.pool(), logs::nanos);
         LocalKeys keys = new LocalKeys(logs.served(), logs.pool(), audit);
         return new Waits(
-                new Waiters(logs, keys, memory), channels, census, new Tracking(logs, memory, databases), memory);
+                new Waiters(logs, keys, memory),
+                channels,
+                census,
+                new Tracking(logs, memory, databases),
+                new ShardCopies(logs),
+                memory);
     }
 
     @Override
