@@ -203,6 +203,26 @@ class OperationTest {
     }
 
     @Test
+    void deadlinesAreComparedInMilliseconds() {
+        given("a", "1", 1_010_000_000);
+        Map.of(
+                        Operation.Expire.Deadlines.LATER,
+                        1,
+                        Operation.Expire.Deadlines.EARLIER,
+                        -1,
+                        Operation.Expire.Deadlines.PRESENT_AND_EARLIER,
+                        -1)
+                .forEach((only, sign) -> {
+                    Expiry same = Expiry.at(1_015_000_000 + sign * 400); // Converting a time has such errors.
+                    Expiry next = Expiry.at(1_015_000_000 + sign * 600);
+                    assertThat(changes(run(new Operation.Expire(bytes("a"), same, only, null))))
+                            .isEmpty();
+                    assertThat(changes(run(new Operation.Expire(bytes("a"), next, only, null))))
+                            .hasSize(1);
+                });
+    }
+
+    @Test
     void aDeadlineThatHasPassedDeletesTheKey() {
         given("a", "1", 0);
         for (Expiry past : List.of(Expiry.in(0), Expiry.in(-Long.MAX_VALUE), Expiry.at(1))) {

@@ -2,8 +2,11 @@ package dev.varve.redis;
 
 import dev.varve.commands.operations.KeyView;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * What a command gathers in a scan: because its reply begins with their number, or because a scan must not change its
@@ -36,6 +39,13 @@ final class Gathered<T> {
             largest = elements.size();
         }
         elements.add(element);
+    }
+
+    /** Sorts the elements by the unsigned bytes of their names. */
+    void sortBy(Function<T, byte[]> name) {
+        T heaviest = largest < 0 ? null : elements.get(largest);
+        Costs.sort(view, elements, Comparator.comparing(name, Arrays::compareUnsigned), it -> name.apply(it).length);
+        largest = elements.indexOf(heaviest);
     }
 
     int size() {

@@ -23,7 +23,7 @@ final class ObjectCommands {
             "FREQ <key>",
             "    Always an error, since Varve does not count the reads of a key.",
             "IDLETIME <key>",
-            "    Always 0.",
+            "    Always an error, since Varve does not record when a key was read.",
             "REFCOUNT <key>",
             "    Always 1.");
 
@@ -50,7 +50,8 @@ final class ObjectCommands {
         Plan.SingleReply reply = switch (subcommand) {
             case "encoding" -> (result, out) -> out.bulk(encoding(result));
             case "refcount" -> (result, out) -> out.integer(1);
-            case "idletime" -> (result, out) -> out.integer(0);
+            case "idletime" ->
+                (result, out) -> out.error("ERR Varve does not record when a key was read, idle time not tracked.");
             case "freq" ->
                 (result, out) ->
                         out.error("ERR An LFU maxmemory policy is not selected, access frequency not tracked.");

@@ -12,6 +12,9 @@ public interface ReplyWriter {
     /** Writes a short text without line ends. */
     void simple(String text);
 
+    /** Like {@link #simple}, for the bytes that a script has chosen. They must have no line end. */
+    void status(byte[] line);
+
     default void ok() {
         simple("OK");
     }

@@ -52,6 +52,11 @@ public abstract class RespEncoder implements ReplyWriter {
     }
 
     @Override
+    public final void status(byte[] line) {
+        line('+', line);
+    }
+
+    @Override
     public final void error(String text) {
         line('-', text);
     }

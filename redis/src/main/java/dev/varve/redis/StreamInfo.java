@@ -148,12 +148,14 @@ final class StreamInfo {
     private void eachGroup(Consumer<Group> writer) {
         Gathered<Group> groups = new Gathered<>(call.view());
         Group.forEach(stream, group -> groups.add(group, 3L * group.name().length + 256));
+        groups.sortBy(Group::name); // Rows with long names are in the order of their digests.
         groups.reply(out, writer);
     }
 
     private void eachConsumer(Group group, Consumer<GroupConsumer> writer) {
         Gathered<GroupConsumer> consumers = new Gathered<>(call.view());
         group.forEachConsumer(consumer -> consumers.add(consumer, consumer.sizeBytes()));
+        consumers.sortBy(GroupConsumer::name);
         consumers.reply(out, writer);
     }
 

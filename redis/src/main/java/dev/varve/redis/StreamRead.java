@@ -20,8 +20,8 @@ public final class StreamRead {
     /** Stands for {@code >}: the entries that the group has not delivered. */
     private static final StreamId NEW = StreamId.MAX;
 
-    /** A consumer that waits again within this time causes no write only to note that it was seen. */
-    private static final long SEEN_PRECISION_MILLIS = 60_000;
+    /** A busy consumer waits again right after a delivery. Within this time, that causes no second write. */
+    private static final long SEEN_PRECISION_MILLIS = 100;
 
     /** An estimate of what the row of a pending entry takes in a write, without its key and names. */
     private static final int PENDING_ROW_BYTES = 80;
@@ -140,8 +140,8 @@ public final class StreamRead {
     }
 
     /**
-     * Like {@link #isReady}, for the first look of a command. It is also ready if its consumer was not seen in the last
-     * minute, so that a consumer that keeps waiting does not look dead in {@code XINFO CONSUMERS}.
+     * Like {@link #isReady}, for the first look of a command. It is also ready if its consumer was not seen just
+     * now, so that a consumer that keeps waiting does not look dead in {@code XINFO CONSUMERS}.
      */
     public static boolean isReadyAtFirst(Call call) {
         return new StreamRead(call).isReady(call, true);

@@ -82,13 +82,29 @@ public final class EventSetting {
         return letters.replace(ALL, "A");
     }
 
-    /** Returns the answer of {@code CONFIG GET}. It is the same for all basic values. */
-    public String shown() {
-        return isBasic() ? BASIC_LETTERS : text();
+    /**
+     * Returns the answer of {@code CONFIG GET}. The basic events are all of class {@code x}, but only a part of {@code
+     * g}.
+     *
+     * @param mayChange whether the client may change the setting. Spring Session needs only the basic events, but it
+     *     does not start unless it finds {@code g} or may set it
+     */
+    public String shown(boolean mayChange) {
+        return !mayChange && isBasic() ? BASIC_LETTERS : listsEvents ? text().replace("m", "") : "xKE";
+    }
+
+    /** Returns whether a change to another value would turn no event on or off, apart from the basic ones. */
+    public boolean isEquivalent(EventSetting other) {
+        return equals(other) || (isBasic() && other.isBasic() && !has('g') && !other.has('g'));
+    }
+
+    /** Returns whether this value asks for {@code keymiss}. Reads write nothing that could carry that event. */
+    public boolean wantsMisses() {
+        return has('m');
     }
 
     /** Returns whether this value has only letters of {@code gxKE}. */
-    public boolean isBasic() {
+    private boolean isBasic() {
         return letters.chars().allMatch(letter -> BASIC_LETTERS.indexOf(letter) >= 0);
     }
 

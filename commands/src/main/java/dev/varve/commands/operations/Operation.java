@@ -487,14 +487,17 @@ public interface Operation {
             /** Only if the key has one, and the new one is earlier. */
             PRESENT_AND_EARLIER;
 
+            /** Clients give milliseconds. Two conversions of one time to cluster time differ by less than this. */
+            private static final long EQUAL_MICROS_MAX = 500;
+
             boolean holds(long present, long next) {
                 return switch (this) {
                     case ALWAYS -> true;
                     case NONE -> present == 0;
                     case PRESENT -> present != 0;
-                    case LATER -> present != 0 && next > present;
-                    case EARLIER -> present == 0 || next < present;
-                    case PRESENT_AND_EARLIER -> present != 0 && next < present;
+                    case LATER -> present != 0 && next - present > EQUAL_MICROS_MAX;
+                    case EARLIER -> present == 0 || present - next > EQUAL_MICROS_MAX;
+                    case PRESENT_AND_EARLIER -> present != 0 && present - next > EQUAL_MICROS_MAX;
                 };
             }
         }

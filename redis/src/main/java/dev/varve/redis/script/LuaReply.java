@@ -80,7 +80,12 @@ final class LuaReply implements ReplyWriter {
 
     @Override
     public void simple(String text) {
-        add(field(meter, "ok", string(text.getBytes(StandardCharsets.UTF_8))));
+        status(text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    @Override
+    public void status(byte[] line) {
+        add(field(meter, "ok", string(line)));
     }
 
     @Override

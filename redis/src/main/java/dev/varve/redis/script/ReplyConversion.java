@@ -44,12 +44,11 @@ final class ReplyConversion {
         if (table.get("err") instanceof String text) {
             out.error(trim(line(text, meter)));
         } else if (table.get("ok") instanceof String text) {
-            out.simple(line(text, meter));
+            out.status(oneLine(Values.beforeZero(text, meter)));
         } else if (table.get("double") instanceof Double number) {
             out.decimal(number);
         } else if (table.get("big_number") instanceof String digits) {
-            meter.allocateString(2L * digits.length());
-            out.bigNumber(bytes(digits.replace('\r', ' ').replace('\n', ' ')));
+            out.bigNumber(oneLine(digits));
         } else if (table.get("verbatim_string") instanceof LuaTable parts
                 && parts.get("format") instanceof String format
                 && parts.get("string") instanceof String text) {
@@ -92,7 +91,12 @@ final class ReplyConversion {
         return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 
-    /** Decodes a string of Lua for a status or an error. */
+    private byte[] oneLine(String text) {
+        meter.allocateString(2L * text.length());
+        return bytes(text.replace('\r', ' ').replace('\n', ' '));
+    }
+
+    /** Decodes a string of Lua for an error or the log. */
     static String line(String text, Meter meter) {
         String shown = Values.beforeZero(text, meter);
         meter.allocateString((long) LINE_COPIES * shown.length());

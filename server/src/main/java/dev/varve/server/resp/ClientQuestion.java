@@ -61,11 +61,6 @@ record ClientQuestion(Action action, long asker, Map<String, Set<String>> filter
         return new ClientQuestion(action, asker, filters);
     }
 
-    /** @throws CommandException if {@code CLIENT LIST} has wrong arguments */
-    static void checkList(Arguments arguments) {
-        list(arguments, new HashMap<>());
-    }
-
     private static Action list(Arguments arguments, Map<String, Set<String>> filters) {
         if (arguments.size() == 4 && arguments.is(2, "TYPE")) {
             only(filters, "type", type(arguments, 3));

@@ -19,13 +19,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Lists, kills and unblocks the connections of Redis clients, on all nodes. */
 final class Clients {
 
-    /** The most that one node contributes to a list. */
+    /** The most that one node contributes to a list. Its answer ends soon after this size, and the list is refused. */
     private static final int LIST_BYTES_MAX = 4 << 20;
 
     /** The memory that a list takes at first for each connection of this node. Other nodes have about as many. */
@@ -68,7 +69,12 @@ final class Clients {
                         && lines.lines().anyMatch(Long.toString(question.asker())::equals)) {
                     connection.takeNoMore();
                 }
-                if (lines.length() > server.shareBytes()) {
+                if (lists && answers.stream().anyMatch(answer -> answer.length > LIST_BYTES_MAX)) {
+                    reply(
+                            0,
+                            out -> out.error("ERR the list of a node has more than " + LIST_BYTES_MAX
+                                    + " bytes. Choose connections by TYPE or ID"));
+                } else if (lines.length() > server.shareBytes()) {
                     reply(0, out -> out.error("ERR " + server.exceedsShare("the reply", lines.length())));
                 } else if (lists) {
                     reply(lines.length(), out -> out.verbatim(lines));
@@ -84,22 +90,24 @@ final class Clients {
     /** Answers with a line for each connection: its description, or its id if it was affected. */
     static CompletionStage<byte[]> answer(EventLoops loops, byte[] bytes) {
         ClientQuestion question = ClientQuestion.decode(bytes);
-        int bytesMax = LIST_BYTES_MAX / loops.all().size();
+        AtomicInteger listedBytes = new AtomicInteger();
         CompletableFuture<String> all = CompletableFuture.completedFuture("");
         for (EventLoopContext loop : loops.all()) {
             all = all.thenCombine(
-                    CompletableFuture.supplyAsync(() -> answer(loop, question, bytesMax), loop.eventLoop()),
+                    CompletableFuture.supplyAsync(() -> answer(loop, question, listedBytes), loop.eventLoop()),
                     String::concat);
         }
         return all.thenApply(lines -> lines.getBytes(StandardCharsets.ISO_8859_1));
     }
 
-    private static String answer(EventLoopContext loop, ClientQuestion question, int bytesMax) {
+    private static String answer(EventLoopContext loop, ClientQuestion question, AtomicInteger listedBytes) {
         StringBuilder lines = new StringBuilder();
         for (Connection each : loop.connections()) {
             if (each instanceof RespConnection connection && matches(connection, question)) {
                 if (question.action() == Action.LIST) {
-                    lines.append(lines.length() < bytesMax ? line(connection) : "");
+                    String line = listedBytes.get() <= LIST_BYTES_MAX ? line(connection) : "";
+                    listedBytes.addAndGet(line.length());
+                    lines.append(line);
                 } else if (affect(connection, question)) {
                     lines.append(connection.session().id()).append('\n');
                 }

@@ -55,7 +55,7 @@ final class Configuration {
     private static final int PATTERN_BYTES_MAX = 1 << 10;
 
     /** A setting. Its second function checks a new value, and returns what sets it. */
-    private record Setting(Supplier<String> value, Function<String, Runnable> change) {}
+    private record Setting(Function<Caller, String> value, Function<String, Runnable> change) {}
 
     private final NavigableMap<String, Setting> settings = new TreeMap<>();
 
@@ -66,7 +66,7 @@ final class Configuration {
             SlowLog slow,
             Supplier<EventSetting> events,
             Supplier<Tracking> tracking) {
-        settings.put("appendonly", new Setting(() -> "yes", wanted -> {
+        settings.put("appendonly", new Setting(_ -> "yes", wanted -> {
             throw unchangeable("appendonly"); // Also "yes".
         }));
         fixed("appendfsync", "always");
@@ -77,7 +77,7 @@ final class Configuration {
         fixed("maxmemory-policy", "noeviction");
         fixed("save", "");
         fixed("timeout", "0");
-        settings.put(EVENTS, new Setting(() -> events.get().shown(), _ -> () -> {}));
+        settings.put(EVENTS, new Setting(caller -> events.get().shown(caller.has(Permission.ADMIN)), _ -> () -> {}));
         number("lua-time-limit", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         number("busy-reply-threshold", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         number(
@@ -98,7 +98,7 @@ final class Configuration {
 
     /** Adds a setting that accepts only the value that it has. */
     private void fixed(String name, String value) {
-        settings.put(name, new Setting(() -> value, wanted -> {
+        settings.put(name, new Setting(_ -> value, wanted -> {
             if (!wanted.equalsIgnoreCase(value)) {
                 throw unchangeable(name);
             }
@@ -107,7 +107,7 @@ final class Configuration {
     }
 
     private void number(String name, LongSupplier value, LongConsumer change) {
-        settings.put(name, new Setting(() -> Long.toString(value.getAsLong()), text -> {
+        settings.put(name, new Setting(_ -> Long.toString(value.getAsLong()), text -> {
             Long number = Numbers.parse(text.getBytes(StandardCharsets.ISO_8859_1));
             if (number == null) {
                 throw invalid(name, "couldn't be parsed into an integer");
@@ -172,7 +172,10 @@ final class Configuration {
                 wanted = EventSetting.parse(arguments.kept(i + 1));
                 if (wanted == null) {
                     throw new CommandException("ERR CONFIG SET failed (possibly related to argument '" + EVENTS
-                            + "') - Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+                            + "') - Invalid event class character. Use 'Ag$lshzxeKEtdn'.");
+                } else if (wanted.wantsMisses()) {
+                    throw new CommandException("ERR CONFIG SET cannot change '" + EVENTS
+                            + "'. Varve never sends the event 'keymiss'. Leave out the letter m");
                 }
             }
         }
@@ -183,13 +186,13 @@ final class Configuration {
     static Plan config(RespConnection connection, Arguments arguments) {
         RespServer server = connection.server();
         if (arguments.is(1, "GET")) {
-            return server.configuration().get(arguments);
+            return server.configuration().get(connection.login().caller(), arguments);
         }
         connection.login().caller().require(Permission.ADMIN);
         if (arguments.is(1, "SET")) {
             EventSetting wanted = wantedEvents(connection, arguments);
             EventSetting present = server.admin().keyEvents().known();
-            if (wanted != null && !wanted.equals(present) && !(wanted.isBasic() && present.isBasic())) {
+            if (wanted != null && !present.isEquivalent(wanted)) {
                 throw new CommandException(
                         "ERR CONFIG SET " + EVENTS + " cannot be part of a transaction. Send it alone");
             }
@@ -200,7 +203,7 @@ final class Configuration {
         return Plan.reply(ReplyWriter::ok);
     }
 
-    private Plan get(Arguments arguments) {
+    private Plan get(Caller caller, Arguments arguments) {
         Map<String, String> found = new TreeMap<>();
         long patternBytes = 0;
         for (int i = 2; i < arguments.size(); i++) {
@@ -214,7 +217,7 @@ final class Configuration {
             }
             (isName ? settings.subMap(asked, true, asked, true) : settings).forEach((name, setting) -> {
                 if (pattern.matches(name.getBytes(StandardCharsets.ISO_8859_1))) {
-                    found.put(name, setting.value.get());
+                    found.put(name, setting.value.apply(caller));
                 }
             });
         }

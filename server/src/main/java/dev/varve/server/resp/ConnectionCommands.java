@@ -171,14 +171,11 @@ final class ConnectionCommands {
                 session.setLibrary(arguments.shown(2), arguments.kept(3));
                 yield Plan.reply(ReplyWriter::ok);
             }
-            case "INFO", "LIST" -> {
-                if (subcommand.equals("LIST")) {
-                    ClientQuestion.checkList(arguments);
-                }
+            case "INFO" -> {
                 String line = Clients.line(connection);
                 yield Plan.reply(out -> out.verbatim(line));
             }
-            case "KILL", "UNBLOCK" ->
+            case "LIST", "KILL", "UNBLOCK" ->
                 throw new CommandException("ERR CLIENT " + subcommand + " cannot be part of a transaction");
             case "TRACKING", "TRACKINGINFO", "CACHING", "GETREDIR" -> TrackingCommands.plan(connection, arguments);
             case "CAPA" -> Plan.reply(ReplyWriter::ok); // Any node takes every command, so none needs to redirect.

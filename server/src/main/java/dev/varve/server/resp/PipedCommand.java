@@ -185,6 +185,19 @@ class PipedCommand extends RespConnection.Reply {
         }
     }
 
+    /** Stands in for {@link #encode} if the client wants no reply. A watched transaction has effects in its reply. */
+    final void dropReply() {
+        if (!watched.isEmpty()) {
+            encode(new RespEncoder(false) {
+                @Override
+                public void encoded(byte[] bytes) {}
+
+                @Override
+                protected void put(char character) {}
+            });
+        }
+    }
+
     /** All replies of a transaction have one time. */
     private Times times() {
         times = times == null ? connection.server().now() : times;

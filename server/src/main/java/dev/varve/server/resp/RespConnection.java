@@ -450,6 +450,8 @@ final class RespConnection extends Connection {
         }
         if (!reply.request().silent()) {
             write(reply, problem);
+        } else if (problem == null && reply instanceof PipedCommand command) {
+            command.dropReply();
         }
         if (writes) {
             burst.writeAnswered();

@@ -19,6 +19,7 @@ import dev.varve.service.routing.KeyValueService;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
 
@@ -136,10 +137,15 @@ final class TransactionCommands {
 
     private static List<Task> plans(RespConnection connection, CommandQueue.Contents contents) {
         List<Task> plans = new ArrayList<>();
+        boolean isWatched = !Objects.requireNonNull(contents.watched()).isEmpty();
         long textBytes = 0;
         for (CommandQueue.Queued queued : contents.commands()) {
             textBytes += ScriptCommands.textBytes(queued.command(), queued.arguments());
-            plans.add(plan(connection, queued, textBytes <= Scripts.AT_ONCE_BYTES_MAX));
+            boolean mayCompile = textBytes <= Scripts.AT_ONCE_BYTES_MAX;
+            plans.add(
+                    isWatched
+                            ? DeferredCommands.plan(connection, queued, () -> plan(connection, queued, mayCompile))
+                            : plan(connection, queued, mayCompile));
         }
         return plans;
     }

@@ -72,20 +72,27 @@ class BlockingTest extends WaitingFixture {
     @Test
     void anIdleWorkerGetsNilAndWritesNothing() throws Exception {
         call(other, "XGROUP CREATE s g $ MKSTREAM");
-        assertThat(call(other, "XREADGROUP GROUP g c BLOCK 1 STREAMS s >")).isEqualTo("*-1");
-        assertThat(call(other, "XINFO CONSUMERS s g")).contains("name c");
         long revision = server.store().revision();
 
         for (String command : List.of(
-                "BLPOP k 0.001",
-                "BLMOVE k to LEFT LEFT 0.001",
-                "BZMPOP 0.001 1 k MIN",
-                "XREAD BLOCK 1 STREAMS s $",
-                "XREADGROUP GROUP g c BLOCK 1 STREAMS s >")) {
+                "BLPOP k 0.001", "BLMOVE k to LEFT LEFT 0.001", "BZMPOP 0.001 1 k MIN", "XREAD BLOCK 1 STREAMS s $")) {
             assertThat(call(other, command)).as(command).isEqualTo("*-1");
         }
 
         assertThat(server.store().revision()).isEqualTo(revision);
+    }
+
+    @Test
+    void aConsumerThatOnlyWaitsIsSeenAtEachCall() throws Exception {
+        call(other, "XGROUP CREATE s g $ MKSTREAM");
+        assertThat(call(other, "XREADGROUP GROUP g c BLOCK 1 STREAMS s >")).isEqualTo("*-1");
+        until("it is idle for 0.1 s", () -> call(other, "XINFO CONSUMERS s g").matches(".* idle :\\d{3,} .*"));
+        String before = call(other, "XINFO STREAM s FULL");
+        assertThat(before).contains("name c seen-time");
+
+        assertThat(call(other, "XREADGROUP GROUP g c BLOCK 1 STREAMS s >")).isEqualTo("*-1");
+
+        assertThat(call(other, "XINFO STREAM s FULL")).isNotEqualTo(before);
     }
 
     @Test

@@ -145,7 +145,7 @@ class ChannelsTest extends WaitingFixture {
         call(other, "PUBLISH end 1");
         assertThat(next(all)).isEqualTo("*4 pmessage * end 1");
 
-        assertThat(call(other, "CONFIG GET notify-keyspace-events")).endsWith(" gxKE");
+        assertThat(call(other, "CONFIG GET notify-keyspace-events")).endsWith(" xKE");
     }
 
     @Test

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
@@ -36,8 +38,28 @@ class ClientsTest extends WaitingFixture {
         assertThat(call(other, "CLIENT LIST")).contains("name=worker", "flags=P", "cmd=client");
         assertThat(call(other, "CLIENT LIST TYPE odd")).isEqualTo("-ERR Unknown client type 'odd'");
         call(other, "MULTI");
-        call(other, "CLIENT LIST odd");
-        assertThat(call(other, "EXEC")).contains("-ERR syntax error").doesNotContain("addr=");
+        call(other, "CLIENT LIST");
+        assertThat(call(other, "EXEC")).isEqualTo("*1 -ERR CLIENT LIST cannot be part of a transaction");
+    }
+
+    @Test
+    @Tag("proof")
+    void aListIsCompleteOrRefused() throws Exception {
+        String text = "n".repeat(1024);
+        for (int clients = 1; clients <= 1300; clients++) { // Each has a line of 3.3 KB.
+            RedisSocket client = connect();
+            for (String line : List.of("SETNAME ", "SETINFO LIB-NAME ", "SETINFO LIB-VER ")) {
+                call(client, "CLIENT " + line + text);
+            }
+            if (clients == 1200) {
+                assertThat(other.call("CLIENT", "LIST")
+                                .lines()
+                                .filter(line -> line.contains(text))
+                                .count())
+                        .isEqualTo(1200);
+            }
+        }
+        assertThat(other.call("CLIENT", "LIST").substring(0, 40)).startsWith("-ERR the list of a node has more than");
     }
 
     @Test

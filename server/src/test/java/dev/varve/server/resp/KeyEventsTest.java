@@ -64,12 +64,13 @@ class KeyEventsTest extends WaitingFixture {
         assertThat(events(other, all, "SET a 1", "RPUSH l 1", "LPOP l", "DEL a"))
                 .containsExactly("space:l rpush", "event:rpush l", "space:l lpop", "event:lpop l");
         assertThat(events(other, all, SET + "A", "SET a 1", "DEL a")).isEmpty();
-        assertThat(events(other, all, SET + "Enm", "GET a", "SET a 1", "SET a 2"))
+        assertThat(events(other, all, SET + "En", "GET a", "SET a 1", "SET a 2"))
                 .containsExactly("event:new a");
 
         assertThat(call(other, SET + "KE?")).contains("-ERR", "Invalid event class");
         assertThat(call(other, SET + "KA maxmemory 5")).startsWith("-ERR");
-        assertThat(call(other, GET)).endsWith(" nEm");
+        assertThat(call(other, SET + "KEAm")).contains("-ERR", "keymiss");
+        assertThat(call(other, GET)).endsWith(" nE");
         assertThat(call(other, SET + "Kg$lshzxetd list-compress-depth 3")).isEqualTo("+OK");
         assertThat(call(other, GET + " list-compress-depth")).contains(" AK", " 3");
     }
@@ -103,10 +104,19 @@ class KeyEventsTest extends WaitingFixture {
     @Test
     void aTransactionAcceptsOnlyAValueThatItNeedNotWrite() throws Exception {
         call(other, SET + "Ex");
-        send(other, "MULTI", SET + "Egx", SET + "KEA", "EXEC");
+        send(other, "MULTI", SET + "KEx", SET + "Egx", "EXEC");
         assertThat(List.of(next(other), next(other), next(other), next(other)).getLast())
                 .contains("*2 +OK -ERR", "Send it alone");
-        assertThat(call(other, GET)).endsWith(" gxKE");
+        assertThat(call(other, GET)).endsWith(" xE");
+    }
+
+    @Test
+    void onlyAUserWhoCannotTurnTheGenericEventsOnIsToldThatTheyAreOn() throws Exception {
+        call(other, SET);
+        assertThat(call(other, GET)).endsWith(" xKE");
+        assertThat(call(connectAs("sessions", "{'write':'spring:'}"), GET)).endsWith(" gxKE");
+        call(other, SET + "Egx");
+        assertThat(call(other, GET)).endsWith(" gxE");
     }
 
     @Test

@@ -227,10 +227,9 @@ final class RandomCommands {
         }
         boolean flushesScripts =
                 command.name().equals("script") && words.stream().anyMatch("FLUSH"::equalsIgnoreCase);
-        if (inTransaction
-                && watching
-                && (flushesScripts || List.of("client", "config").contains(command.name()))) {
-            return false; // They take effect even if a watched key has changed.
+        boolean listsClients = command.name().equals("client") && words.stream().anyMatch("LIST"::equalsIgnoreCase);
+        if (inTransaction && (listsClients || (watching && flushesScripts))) {
+            return false; // Varve refuses them.
         }
         if (List.of("client", "hello").contains(command.name()) && words.contains("\u0000")) {
             return false; // Only Redis 7.0 checks a name beyond a zero byte.

@@ -95,7 +95,7 @@ class RepliesTest {
             LPISH queue job = -ERR unknown command 'LPISH', with args beginning with: 'queue' 'job'
             COMMAND INFO get none = *2 *10 $3 get :2 *2 +readonly +fast :1 :1 :1...
             COMMAND INFO none = *1 $-1 | COMMAND DOCS get = *0
-            CONFIG SET notify-keyspace-events Ex = +OK | CONFIG GET notify* = *2 $22 notify-keyspace-events $4 gxKE
+            CONFIG SET notify-keyspace-events Ex = +OK | CONFIG GET notify* = *2 $22 notify-keyspace-events $2 xE
             CLIENT TRACKING ON = +OK | CLIENT GETREDIR = :0 | CLIENT TRACKING OFF = +OK
             CLUSTER SLOTS = -ERR This instance has cluster support disabled
             CLIENT MAINT_NOTIFICATIONS ON = -ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.

@@ -211,7 +211,8 @@ public final class ServerCheck {
                         letters.contains("m") ? WARNING : NOTE,
                         "Redis sends the keyspace events " + letters + ". An import does not copy that setting"
                                 + (letters.contains("m") ? ", and Varve never sends 'keymiss'." : "."),
-                        "After the import, send Varve CONFIG SET notify-keyspace-events '" + letters + "'.");
+                        "After the import, send Varve CONFIG SET notify-keyspace-events '" + letters.replace("m", "")
+                                + "'.");
             }
         }
     }
