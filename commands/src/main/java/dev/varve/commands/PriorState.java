@@ -20,6 +20,7 @@ import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.DeadlineRow;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -380,6 +381,9 @@ final class PriorState extends RunMemory {
             return;
         }
         needThread();
+        if (replacesIfSmall(range)) {
+            return;
+        }
         byte[] from = DeadlineRow.of(earliest);
         long toMicros = nowMicros() + 1;
         for (long bytes = 0; from != null && bytes < state.batchBytesMax(); ) {
@@ -394,6 +398,32 @@ final class PriorState extends RunMemory {
             }
             from = due.nextBefore(toMicros);
         }
+    }
+
+    /**
+     * Finds the overdue keys of a small range by walking it. The index of deadlines would yield those of the whole
+     * store, for each delete.
+     *
+     * @return false if the range has more than a page of keys, and nothing was noted
+     */
+    private boolean replacesIfSmall(KeyRange range) {
+        List<byte[]> overdue = new ArrayList<>();
+        try (StoredCursor keys =
+                state.keys().keys(range, Order.ASCENDING, false).pausing()) {
+            long bytes = 0;
+            for (int passed = 0; keys.next(); passed++) {
+                if (passed == PAGE_ROWS || keys.isPause() || bytes >= state.batchBytesMax()) {
+                    return false;
+                } else if (keys.deadlineMicros() != 0 && mayHavePassed(keys.deadlineMicros())) {
+                    overdue.add(keys.key());
+                    bytes += USED_KEY_BYTES + overdue.getLast().length;
+                }
+            }
+        } catch (StoreException e) {
+            return false; // A client must be able to delete keys that cannot be read.
+        }
+        overdue.forEach(this::replacesUnread);
+        return true;
     }
 
     private void replacesUnread(byte[] name) {

@@ -211,6 +211,29 @@ final class IndexedDeadlinesTest {
     }
 
     @Test
+    void theDeleteOfASmallRangePassesNoOverdueKeyOutsideIt() {
+        for (String prefix : List.of("few/", "many/")) {
+            Write keys = new Write();
+            for (int i = 0; i < (prefix.equals("few/") ? 3 : 3_000); i++) {
+                keys.put(bytes(prefix + i), ONE, ofMinutes(1));
+            }
+            write(keys);
+        }
+        store.flush();
+        stopExpiry();
+        machine.clock().advance(ofMinutes(2));
+        long blocks = store.stats().cacheHits() + store.stats().cacheMisses();
+
+        write(new Write().deleteRange(KeyRange.prefix(bytes("few/"))));
+
+        assertThat(store.stats().cacheHits() + store.stats().cacheMisses() - blocks)
+                .isLessThan(100);
+        assertThat(expired()).isEqualTo(3);
+        write(new Write().deleteRange(KeyRange.prefix(bytes("many/"))));
+        assertThat(expired()).isEqualTo(3_003);
+    }
+
+    @Test
     void aKeyThatExpiresBeforeItsPutIsCommittedExpiresBeforeTheNextPut() {
         stopExpiry();
         CompletableFuture<Boolean> stalled = new CompletableFuture<>();
