@@ -127,6 +127,13 @@ class ScrubRestartTest {
     }
 
     @Test
+    void aScrubThatHasJustBegunContinuesToo() {
+        resume(interruptedAt(0));
+
+        assertThat(read).containsExactlyElementsOf(segments);
+    }
+
+    @Test
     void damageThatWasFoundBeforeTheRestartIsFoundAgain() throws IOException {
         written.flipBit(segments.get(1), 8 * 1000);
         assertThat(resume(interruptedAt(4)).damages())

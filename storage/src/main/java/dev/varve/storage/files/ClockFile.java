@@ -38,6 +38,10 @@ public final class ClockFile {
 
     /** Replaces the lag atomically and durably. After a failure, the directory has the old or the new lag. */
     public static void write(FileSystem files, Path directory, long lagMicros) throws IOException {
-        FILE.write(files, directory, lagMicros);
+        if (lagMicros == 0 && !files.exists(directory.resolve(FileName.CLOCK))) {
+            FILE.delete(files, directory); // A temporary file may be left.
+        } else {
+            FILE.write(files, directory, lagMicros);
+        }
     }
 }

@@ -60,9 +60,6 @@ record NumberFile(String name, int magic) {
         Path path = directory.resolve(name);
         Path temporary = temporary(directory);
         deleteIfExists(files, temporary);
-        if (numbers.length == 1 && numbers[0] == 0 && !files.exists(path)) {
-            return;
-        }
         try (StoreFile file = files.create(temporary)) {
             file.write(encode(numbers), 0);
             file.sync();

@@ -259,6 +259,7 @@ public final class Scrubber implements Closeable {
 
     private void pass() {
         ScrubPosition reached = requested ? new ScrubPosition() : position.read(); // A request reads everything.
+        position.write(reached);
         List<Part> parts = parts(reached::isDue);
         verifyManifest();
         recount();
