@@ -53,6 +53,7 @@ module dev.varve.storage {
             dev.varve.commands,
             dev.varve.replication,
             dev.varve.server,
+            dev.varve.sharding,
             dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.compaction to
