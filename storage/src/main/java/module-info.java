@@ -87,6 +87,7 @@ module dev.varve.storage {
             dev.varve.bench,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.service,
             dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.maintenance to

@@ -81,6 +81,7 @@ public final class ScriptExchange {
     private record Answer(String node, boolean wasBehind, long generation, BodyReader body) {}
 
     /** Creates the exchange, which answers the questions of other nodes from now on. */
+    @SuppressWarnings("exports") // Allocator is exported only to some modules.
     public static ScriptExchange of(SharedScripts cache, ServedStore served, Questions questions, Allocator allocator) {
         ScriptExchange exchange = new ScriptExchange(cache, served, questions, allocator);
         questions.answer(
