@@ -15,7 +15,6 @@ import java.lang.classfile.instruction.InvokeInstruction;
 import java.lang.classfile.instruction.LabelTarget;
 import java.lang.classfile.instruction.LineNumber;
 import java.lang.classfile.instruction.NewPrimitiveArrayInstruction;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -114,15 +113,11 @@ final class Allocations {
     static Map<String, Integer> exceptions() {
         Map<String, Integer> allowed = new TreeMap<>();
         String prefix = "";
-        for (String line : new String(read("dev/varve/architecture/" + LIST), StandardCharsets.UTF_8)
-                .lines()
-                .toList()) {
+        for (String line : Lists.lines(LIST)) {
             Matcher row = ROW.matcher(line);
             if (line.startsWith("[")) {
                 prefix = "dev.varve." + line.substring(1, line.length() - 1) + ".";
-            } else if (!line.isBlank()
-                    && !line.startsWith("#")
-                    && (!row.matches() || allowed.put(prefix + row.group(1), Integer.valueOf(row.group(2))) != null)) {
+            } else if (!row.matches() || allowed.put(prefix + row.group(1), Integer.valueOf(row.group(2))) != null) {
                 throw new IllegalArgumentException(LIST + " needs each class once, with a number and a bound: " + line);
             }
         }

@@ -19,6 +19,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -128,6 +130,32 @@ class ArchitectureTest {
                         .hasViolation())
                 .isTrue();
         Rules.allocations(Map.of(name, sites.size())).check(planted);
+    }
+
+    @Test
+    void onlyTheListedClassesUseAFeatureToWhichTheyDoNotBelong() {
+        List<String> listed = Lists.lines(Features.TIES);
+        Map<String, Set<String>> ties = new Features().ties(PRODUCT);
+        Map<String, Set<String>> unlisted = new TreeMap<>(ties);
+        listed.forEach(unlisted::remove);
+
+        assertThat(unlisted)
+                .as("the core uses no feature, and features do not use each other; see %s", Features.LIST)
+                .isEmpty();
+        assertThat(listed)
+                .as("%s is sorted, and has no class whose ties are cut", Features.TIES)
+                .containsExactlyElementsOf(ties.keySet());
+    }
+
+    @Test
+    void eachNameInTheListOfFeaturesMatchesAClass() {
+        assertThat(new Features().unused(PRODUCT)).as(Features.LIST).isEmpty();
+    }
+
+    @Test
+    void aClassOfTheCoreThatUsesAFeatureIsFound() {
+        assertThat(new Features().ties(OFFENCES))
+                .containsExactly(Map.entry("service.offences.FeatureUser", Set.of("redis.RedisNode")));
     }
 
     private static ArchRule rule(String name) {
