@@ -128,7 +128,7 @@ final class Decider {
      * @param own whether this thread is the one of the command's sender
      */
     void decide(PendingCommand pending, boolean own) {
-        ShardLeader shard = sequencer.shardLeader();
+        ShardHooks shard = sequencer.shard();
         if ((!own && isRefused(pending, pending.ifLate(state)))
                 || (!users.isPassedBy(pending) && !isAllowed(pending))
                 || !quotas.resumes(pending)
@@ -164,7 +164,7 @@ final class Decider {
     Run newRun(PendingCommand pending, boolean slow) {
         pending.runs++;
         PriorState prior = new PriorState(pending, state, sequencer.slowRuns, memory, slow, quickSteps);
-        ShardLeader shard = sequencer.shardLeader();
+        ShardHooks shard = sequencer.shard();
         prior.foreign = shard == null ? null : shard.foreignKeys(pending, prior);
         prior.judgeAt(pin.micros(pending));
         Proposer log = pending.role == null ? sequencer.proposer() : pending.role.proposer(sequencer.proposer());
@@ -221,7 +221,7 @@ final class Decider {
             return;
         }
         switch (wait) {
-            case SHARD -> Objects.requireNonNull(sequencer.shardLeader()).span(pending);
+            case SHARD -> Objects.requireNonNull(sequencer.shard()).span(pending);
             case TURN -> waiting.awaitTurn(pending);
             case COMMIT -> waiting.awaitEnd(pending, prior.basis);
             case MEMORY -> waiting.awaitMemory(pending);
@@ -250,7 +250,7 @@ final class Decider {
         if (refusal == null) {
             expiryTimeMicros = micros;
             expiryTimeWrite = write;
-            ShardLeader shard = sequencer.shardLeader();
+            ShardHooks shard = sequencer.shard();
             if (shard != null) {
                 shard.timeLogged(micros);
             }

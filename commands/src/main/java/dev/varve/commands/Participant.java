@@ -289,7 +289,7 @@ final class Participant {
             row = lock.row(slice).encode();
             int bytes = Math.max(row.length, lock.finishBytes);
             if (bytes > Slices.rowBytesMax(steps.state())) {
-                throw ForeignKeys.tooLarge("store", bytes, Slices.rowBytesMax(steps.state()), KeepAdvice.GENERAL);
+                throw Slices.tooLarge("store", bytes, Slices.rowBytesMax(steps.state()), KeepAdvice.GENERAL);
             }
             log.reserve(slice.claim(), (long) row.length + lock.finishBytes);
         } catch (StoreException e) {

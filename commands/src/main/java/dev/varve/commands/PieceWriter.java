@@ -51,14 +51,14 @@ final class PieceWriter implements Pieces {
             generations.add(generation);
         }
         if (prior.foreign != null && prior.spans()) {
-            prior.foreign.pieces().begin();
+            prior.foreign.beginPieces();
         }
     }
 
     /** Returns null unless a collection lies in another shard. */
     private @Nullable ForeignKeys foreignWith(Generation generation) {
         ForeignKeys foreign = prior.foreign;
-        return foreign != null && foreign.spans() && !foreign.home.has(generation.key()) ? foreign : null;
+        return foreign != null && foreign.spans() && !foreign.home().has(generation.key()) ? foreign : null;
     }
 
     @Override

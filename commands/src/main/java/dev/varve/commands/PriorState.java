@@ -668,7 +668,7 @@ final class PriorState extends RunMemory {
 
     /** Returns whether a key belongs to another shard. */
     boolean isForeign(byte[] key) {
-        return foreign != null && !foreign.home.has(key);
+        return foreign != null && !foreign.home().has(key);
     }
 
     /** Returns whether a key belongs to the copy that this shard makes for a merge. Sweeps pass over it. */

@@ -1,10 +1,8 @@
 package dev.varve.commands;
 
-import dev.varve.commands.shards.LockSet;
 import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.concurrent.Executor;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Makes a {@link PendingCommand} a part of the protocol between shards, such as a lock or a spanning write. The
@@ -25,11 +23,6 @@ interface Role {
     /** Returns the command whose keys a run uses. */
     default PendingCommand owner(PendingCommand own) {
         return own;
-    }
-
-    /** Returns the locks under which a run reads foreign keys, or null. */
-    default @Nullable LockSet locks() {
-        return null;
     }
 
     /** Returns the proposer that encodes the write of a new run. */

@@ -91,7 +91,7 @@ abstract class RunMemory extends RunBudget {
     void check(String verb, long bytes) {
         if (bytes > state.limits().writeBytesMax() && !grows()) {
             if (foreign != null && foreign.spans()) {
-                throw ForeignKeys.tooLarge(verb, bytes, state.limits().writeBytesMax(), foreign.remedy());
+                throw foreign.tooLarge(verb, bytes, state.limits().writeBytesMax());
             }
             state.limits().check(verb, bytes);
             hasLargeValue = true;
@@ -170,7 +170,7 @@ abstract class RunMemory extends RunBudget {
                     "the value has " + bytes + " bytes, the limit is " + limits.valueBytesMax() + " (option "
                             + ValueLimits.VALUE_OPTIONS + ")"));
         } else if (foreign != null && foreign.spans()) {
-            throw abort(ForeignKeys.tooLarge("store", bytes, limits.writeBytesMax(), foreign.remedy()));
+            throw abort(foreign.tooLarge("store", bytes, limits.writeBytesMax()));
         } else if (limits.hasLargeValues()) {
             beforeDisk();
             try {

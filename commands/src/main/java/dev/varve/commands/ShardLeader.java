@@ -21,6 +21,7 @@ import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -37,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The public methods are thread-safe, and never block. The sequencer's lock guards everything else.
  */
-public final class ShardLeader {
+@SuppressWarnings("exports") // Only the sequencer calls the hooks.
+public final class ShardLeader implements ShardHooks {
 
     /** The pause between two checks for timed tasks. */
     private static final long TICK_MILLIS = 250;
@@ -59,7 +61,7 @@ public final class ShardLeader {
     }
 
     /** The rows from which an epoch begins. */
-    record Rows(
+    private record Rows(
             Descriptor descriptor,
             @Nullable Intake intake,
             List<Participant.Found> prepared,
@@ -106,7 +108,7 @@ public final class ShardLeader {
     @Nullable
     PlantedBug bug;
 
-    ShardLeader(int id, ShardSteps steps, ShardCalls calls, Group group, ThreadShare runs) {
+    private ShardLeader(int id, ShardSteps steps, ShardCalls calls, Group group, ThreadShare runs) {
         this.id = id;
         this.steps = steps;
         this.calls = calls;
@@ -116,6 +118,15 @@ public final class ShardLeader {
         this.participant = new Participant(this);
         this.merges = new Merges(this, coordinator, participant);
         this.mergeTarget = new MergeTarget(this, coordinator, null);
+    }
+
+    /**
+     * Makes a suspended sequencer that of a shard, or of a root that may get shards.
+     *
+     * @param runs the node's share of the pool for spanning writes. It must leave threads for their remote reads
+     */
+    public static ShardLeader of(WriteSequencer sequencer, int id, ShardCalls calls, Group group, ThreadShare runs) {
+        return sequencer.shard(steps -> new ShardLeader(id, steps, calls, group, runs));
     }
 
     // ---- For other nodes and jobs ----
@@ -371,8 +382,8 @@ public final class ShardLeader {
 
     // ---- For the sequencer ----
 
-    /** Any thread may call this. */
-    Descriptor descriptor() {
+    @Override
+    public Descriptor descriptor() {
         return descriptor;
     }
 
@@ -381,8 +392,8 @@ public final class ShardLeader {
         return mergeTarget.copied() != null;
     }
 
-    /** Returns whether a key belongs to the copy of an open intake. Any thread may call this. */
-    boolean isCopied(byte[] key) {
+    @Override
+    public boolean isCopied(byte[] key) {
         KeyRange copied = mergeTarget.copied();
         return copied != null && copied.contains(key) && !has(PlantedBug.SWEEP_IGNORES_INTAKE);
     }
@@ -392,8 +403,8 @@ public final class ShardLeader {
         return split != null && split.isProposed() ? split.command : mergeTarget.decision();
     }
 
-    /** Called for a command that is first on its keys. Returns whether the sequencer decides it as usual. */
-    boolean takeTurn(PendingCommand pending) {
+    @Override
+    public boolean takeTurn(PendingCommand pending) {
         Role role = pending.role;
         PendingCommand splitting = splitting();
         HeldLock freeze = participant.freeze();
@@ -442,32 +453,42 @@ public final class ShardLeader {
         return !command.operations().isEmpty() && command.operations().getFirst() instanceof ExpiryTime;
     }
 
-    /** Called when a command has begun to wait for its keys. */
-    void queued() {
+    @Override
+    public void queued() {
         participant.failStalled();
     }
 
-    /** Called when the run of an ordinary command has met a foreign key. */
-    void span(PendingCommand pending) {
+    @Override
+    public void span(PendingCommand pending) {
         var _ = coordinator.adopt(pending);
         steps.waiting().awaitTurn(pending);
     }
 
-    /** Returns a new run's access to other shards, or null if there are none. */
-    @Nullable
-    ForeignKeys foreignKeys(PendingCommand pending, PriorState prior) {
+    @Override
+    public @Nullable ForeignKeys foreignKeys(PendingCommand pending, PriorState run) {
         return descriptor.isSharded()
-                ? new ForeignKeys(this, prior, pending.role == null ? null : pending.role.locks())
+                ? new RemoteAccess(this, run, pending.role instanceof SpanningWrite write ? write.locks() : null)
                 : null;
     }
 
-    void timeLogged(long micros) {
+    @Override
+    public Outcome await(CompletableFuture<Outcome> write) {
+        return calls.await(write);
+    }
+
+    @Override
+    public void timeLogged(long micros) {
         loggedMicros = Math.max(loggedMicros, micros);
     }
 
-    /** Reads the rows for the next epoch, without the lock. Returns null, and hands over, if that fails. */
-    @Nullable
-    Rows read() {
+    @Override
+    public @Nullable Runnable prepareEpoch(long newTerm) {
+        Rows rows = read();
+        return rows == null ? null : () -> resume(rows, newTerm);
+    }
+
+    /** Reads the rows for the next epoch. Returns null, and hands over, if that fails. */
+    private @Nullable Rows read() {
         StateReader state = steps.state();
         try {
             Entry row = state.lookupNote(Descriptor.key(id), false).entry();
@@ -502,7 +523,7 @@ public final class ShardLeader {
         }
     }
 
-    void resume(Rows rows, long newTerm) {
+    private void resume(Rows rows, long newTerm) {
         term = newTerm;
         epoch++;
         refusal = null;
@@ -517,7 +538,8 @@ public final class ShardLeader {
         }
     }
 
-    void suspend(StoreException reason) {
+    @Override
+    public void suspend(StoreException reason) {
         refusal = reason;
         split = null;
         raise = null;

@@ -89,6 +89,15 @@ final class Slices implements Proposer {
         return state.heapBytes() / HEAP_COPIES;
     }
 
+    /** Returns the failure of a spanning write that exceeds one batch. */
+    static StoreException tooLarge(String verb, long bytes, long bytesMax, String remedy) {
+        return new StoreException(
+                StoreException.Kind.TOO_LARGE,
+                "the write has keys in several shards and would " + verb + " at least " + bytes
+                        + " bytes, the limit is " + bytesMax
+                        + " (--max-batch-bytes); nothing was written. " + remedy);
+    }
+
     /** Refuses changes whose copies would not fit into the heap of this node. */
     static void requireHeap(StateReader state, long bytes, Supplier<String> remedy) {
         long bytesMax = heapBytesMax(state);
@@ -106,7 +115,7 @@ final class Slices implements Proposer {
             WriteBatch batch, @Nullable SystemRows rows, Durability durability, WriteCallback callback) {
         long bytes = CollectionChanges.limitedBytes(batch);
         if (bytes > state.batchBytesMax()) {
-            throw ForeignKeys.tooLarge("store", bytes, state.batchBytesMax(), remedy.get());
+            throw tooLarge("store", bytes, state.batchBytesMax(), remedy.get());
         }
         requireHeap(state, bytes, remedy);
         divide(batch, rows);
@@ -144,7 +153,7 @@ final class Slices implements Proposer {
         participants = shards.stream().skip(1).map(Descriptor::id).toList();
         for (Slice slice : slices.values()) {
             if (slice.frames().length > rowBytesMax(state)) {
-                throw ForeignKeys.tooLarge("store", slice.frames().length, rowBytesMax(state), remedy.get());
+                throw tooLarge("store", slice.frames().length, rowBytesMax(state), remedy.get());
             }
         }
     }

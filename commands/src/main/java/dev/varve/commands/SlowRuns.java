@@ -265,8 +265,8 @@ final class SlowRuns implements RunBudget.Host {
             lock.unlock();
         }
         sequencer.act(sequencer.settleWithLock());
-        ShardLeader shard = sequencer.shardLeader();
-        return (shard == null ? outcome.join() : shard.calls.await(outcome)) instanceof Outcome.Failed failed
+        ShardHooks shard = sequencer.shard();
+        return (shard == null ? outcome.join() : shard.await(outcome)) instanceof Outcome.Failed failed
                 ? failed.failure()
                 : null;
     }

@@ -268,8 +268,8 @@ final class SpanningWrite implements Role {
         }
     }
 
-    @Override
-    public LockSet locks() {
+    /** Returns the locks under which a run reads foreign keys. */
+    LockSet locks() {
         return Objects.requireNonNull(attempt).locks;
     }
 

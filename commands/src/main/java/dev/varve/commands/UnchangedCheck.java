@@ -2,7 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.operations.ScanLimit;
-import dev.varve.commands.shards.ShardRequest.Since;
+import dev.varve.commands.operations.UnchangedSince;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoredCursor;
@@ -25,7 +25,7 @@ final class UnchangedCheck {
 
     private final PriorState prior;
     private final ScanLimit limit = new ScanLimit();
-    private final List<Since> foreign = new ArrayList<>(0);
+    private final List<UnchangedSince> foreign = new ArrayList<>(0);
 
     /** For each foreign question, the index of its condition. */
     private final List<Integer> conditions = new ArrayList<>(0);
@@ -42,7 +42,7 @@ final class UnchangedCheck {
         } else if (!condition.isOfKey()) {
             prior.claim(List.of(condition.range()));
             return prior.parts(condition.range()).stream()
-                    .allMatch(part -> mayHold(index, new Since(part, revision, false)));
+                    .allMatch(part -> mayHold(index, new UnchangedSince(part, revision, false)));
         }
         prior.requireCommitted(first); // The revision may be that of a replica which has applied the write.
         if (first.exists) {
@@ -51,11 +51,11 @@ final class UnchangedCheck {
             expire(first);
             return false;
         }
-        return mayHold(index, new Since(condition.range(), revision, true));
+        return mayHold(index, new UnchangedSince(condition.range(), revision, true));
     }
 
-    private boolean mayHold(int index, Since question) {
-        if (prior.foreign == null || prior.foreign.home.has(question.range())) {
+    private boolean mayHold(int index, UnchangedSince question) {
+        if (prior.foreign == null || prior.foreign.home().has(question.range())) {
             return holds(question);
         }
         foreign.add(question);
@@ -77,7 +77,7 @@ final class UnchangedCheck {
     /**
      * Answers a question about keys of this shard, which the command or its lock holds, and no pending write changes.
      */
-    boolean holds(Since question) {
+    boolean holds(UnchangedSince question) {
         KeyRange range = question.range();
         return !prior.state.mayHaveDeleted(range, question.revision(), () -> prior.spend(PAGE_STEPS, 0))
                 && (question.isAbsent() || hasOnlyOlderKeys(range, question.revision()));

@@ -1,7 +1,6 @@
 package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -14,6 +13,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link PieceWriter} describes writes of any size, {@link RequestTable} requests with a name, {@link UserBarrier}
  * what happens when users change, {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have
- * expired, {@link Outbox} when a command is answered, and {@link ShardLeader} what a shard adds.
+ * expired, {@link Outbox} when a command is answered, and {@link ShardHooks} what a shard adds.
  *
  * <h2>Parts</h2>
  *
@@ -98,7 +98,7 @@ public final class WriteSequencer {
     volatile @Nullable PlantedBug bug;
 
     /** Null unless the store is a shard, or may become one. Written under the lock. */
-    private volatile @Nullable ShardLeader shard;
+    private volatile @Nullable ShardHooks shard;
 
     /**
      * Creates a sequencer with nothing in flight. It owns neither threads nor files, so it need not be closed.
@@ -259,9 +259,9 @@ public final class WriteSequencer {
      * wait for the disk. If it cannot, the sequencer stays suspended, and the node hands over.
      */
     public void resume(Proposer next, long term) {
-        ShardLeader leader = shard;
-        ShardLeader.Rows rows = leader == null ? null : leader.read();
-        if (leader != null && rows == null) {
+        ShardHooks hooks = shard;
+        Runnable resumeShard = hooks == null ? () -> {} : hooks.prepareEpoch(term);
+        if (resumeShard == null) {
             return;
         }
         List<Runnable> actions;
@@ -276,9 +276,7 @@ public final class WriteSequencer {
             decider.users.begin();
             expiry.begin();
             sweeper.begin();
-            if (leader != null && rows != null) {
-                leader.resume(rows, term);
-            }
+            resumeShard.run();
             actions = decider.outbox.take();
         } finally {
             lock.unlock();
@@ -286,20 +284,16 @@ public final class WriteSequencer {
         act(actions);
     }
 
-    /**
-     * Makes this the sequencer of a shard, or of a root that may get shards. Called once, while it is suspended.
-     *
-     * @param runs the node's share of the pool for spanning writes. It must leave threads for their remote reads
-     */
-    public ShardLeader shard(int id, ShardCalls calls, ShardLeader.Group group, ThreadShare runs) {
+    /** Makes this the sequencer of a shard, or of a root that may get shards. Called once, while it is suspended. */
+    <S extends ShardHooks> S shard(Function<ShardSteps, S> factory) {
         lock.lock();
         try {
             if (suspended == null || shard != null) {
                 throw new IllegalStateException("only a suspended sequencer can become that of a shard, and only once");
             }
-            ShardLeader leader = new ShardLeader(id, new ShardSteps(this, decider, state, memory), calls, group, runs);
-            shard = leader;
-            return leader;
+            S hooks = factory.apply(new ShardSteps(this, decider, state, memory));
+            shard = hooks;
+            return hooks;
         } finally {
             lock.unlock();
         }
@@ -307,14 +301,14 @@ public final class WriteSequencer {
 
     /** Returns whether a key belongs to another shard. Never blocks. */
     boolean isForeign(byte[] key) {
-        ShardLeader leader = shard;
-        return leader != null && !leader.descriptor().has(key);
+        ShardHooks hooks = shard;
+        return hooks != null && !hooks.descriptor().has(key);
     }
 
     /** Returns whether a key belongs to the copy that this shard makes for a merge. Never blocks. */
     boolean isCopied(byte[] key) {
-        ShardLeader leader = shard;
-        return leader != null && leader.isCopied(key);
+        ShardHooks hooks = shard;
+        return hooks != null && hooks.isCopied(key);
     }
 
     /** Returns the present generation of request rows. */
@@ -413,7 +407,7 @@ public final class WriteSequencer {
 
     /** Returns null unless the store is a shard, or may become one. Needs no lock. */
     @Nullable
-    ShardLeader shardLeader() {
+    ShardHooks shard() {
         return shard;
     }
 

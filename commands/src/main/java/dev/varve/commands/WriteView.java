@@ -734,7 +734,7 @@ final class WriteView extends LimitedView {
     /** Returns the size beyond which the write sends rows ahead in pieces. */
     private long wholeBytesMax() {
         long bytes = prior.neededPieces() ? 0 : Math.min(state.thresholds().wholeBytesMax(), state.batchBytesMax());
-        return prior.spans() ? Math.min(bytes, ForeignKeys.wholeBytesMax(state)) : bytes;
+        return prior.foreign != null && prior.spans() ? Math.min(bytes, prior.foreign.wholeBytesMax()) : bytes;
     }
 
     @Override

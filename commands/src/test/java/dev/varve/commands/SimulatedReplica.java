@@ -58,7 +58,7 @@ final class SimulatedReplica implements ShardLeader.Group {
                 : new WriteSequencer(store, log, cluster::soon, cluster.memory);
         sequencer.suspend(notLeading());
         this.node = cluster.new Node();
-        this.leader = sequencer.shard(group.id, node, this, new ThreadShare(2));
+        this.leader = ShardLeader.of(sequencer, group.id, node, this, new ThreadShare(2));
         equip();
     }
 

@@ -1,8 +1,8 @@
 package dev.varve.commands.shards;
 
+import dev.varve.commands.operations.UnchangedSince;
 import dev.varve.commands.shards.ShardReply.Entries;
 import dev.varve.commands.shards.ShardReply.Locked;
-import dev.varve.commands.shards.ShardRequest.Since;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
@@ -169,7 +169,7 @@ public final class RemoteKeys implements StoredKeys {
     }
 
     /** Returns how many questions about locked keys have the answer yes, up to the first no. */
-    public int countUnchanged(List<Since> questions) {
+    public int countUnchanged(List<UnchangedSince> questions) {
         requireLocks();
         int held = questions.size();
         for (Locked lock : locks.shards()) {
@@ -179,7 +179,7 @@ public final class RemoteKeys implements StoredKeys {
                     .boxed()
                     .toList();
             for (List<Integer> sent :
-                    Since.inMessages(own, i -> questions.get(i).range())) {
+                    ShardRequest.Check.inMessages(own, i -> questions.get(i).range())) {
                 int count =
                         countUnchanged(lock, sent.stream().map(questions::get).toList());
                 if (count < sent.size()) {
@@ -191,10 +191,10 @@ public final class RemoteKeys implements StoredKeys {
         return held;
     }
 
-    private int countUnchanged(Locked lock, List<Since> questions) {
+    private int countUnchanged(Locked lock, List<UnchangedSince> questions) {
         Descriptor shard = lock.descriptor();
-        List<Since> clipped = questions.stream()
-                .map(each -> new Since(shard.clip(each.range()), each.revision(), each.isAbsent()))
+        List<UnchangedSince> clipped = questions.stream()
+                .map(each -> new UnchangedSince(shard.clip(each.range()), each.revision(), each.isAbsent()))
                 .toList();
         ShardReply reply = locks.ask(shard.id(), new ShardRequest.Check(locks.attempt, lock.lock(), clipped));
         if (reply instanceof ShardReply.Done(long count)) {

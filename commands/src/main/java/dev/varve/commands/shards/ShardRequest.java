@@ -1,5 +1,6 @@
 package dev.varve.commands.shards;
 
+import dev.varve.commands.operations.UnchangedSince;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.ClusterLevel;
@@ -86,14 +87,7 @@ public sealed interface ShardRequest {
      * Asks whether locked keys are unchanged. The number in the reply {@code Done} says how many of the questions have
      * the answer yes, up to the first no. Needs level 10.
      */
-    record Check(AttemptId attempt, LockId lock, List<Since> questions) implements ShardRequest {}
-
-    /**
-     * The question whether no key of a range was put or deleted after a revision, and none has expired.
-     *
-     * @param isAbsent whether the range is one key, which the lock has shown as absent
-     */
-    record Since(KeyRange range, long revision, boolean isAbsent) {
+    record Check(AttemptId attempt, LockId lock, List<UnchangedSince> questions) implements ShardRequest {
 
         private static final int MESSAGE_BYTES = 256 << 10;
         private static final int ITEM_BYTES = 32;

@@ -327,7 +327,7 @@ public final class GroupRequests {
     }
 
     /**
-     * Lets this group take part in the protocol between shards; see {@link WriteSequencer#shard}. Called once, before
+     * Lets this group take part in the protocol between shards; see {@link ShardLeader#of}. Called once, before
      * this node first leads.
      *
      * @param handOver lets another node lead. It must not block
@@ -358,7 +358,7 @@ public final class GroupRequests {
                 handOver.accept(reason);
             }
         };
-        ShardLeader shard = sequencer.shard(store.state().shard(), calls, group, runs);
+        ShardLeader shard = ShardLeader.of(sequencer, store.state().shard(), calls, group, runs);
         shardLeader = shard;
         if (store.state().shard() != 0) {
             forwarded.ofShard(this::exceed, store.state()::partSteps);

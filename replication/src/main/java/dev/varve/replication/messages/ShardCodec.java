@@ -1,5 +1,6 @@
 package dev.varve.replication.messages;
 
+import dev.varve.commands.operations.UnchangedSince;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.CheckedScan;
 import dev.varve.commands.shards.LockId;
@@ -159,7 +160,7 @@ public final class ShardCodec {
             case SCAN -> new ShardRequest.Scan(tenant(in), in.range(), in.flag(), count(in));
             case CHECK ->
                 new ShardRequest.Check(
-                        attempt(in), lock(in), in.list(() -> new ShardRequest.Since(in.range(), in.i64(), in.flag())));
+                        attempt(in), lock(in), in.list(() -> new UnchangedSince(in.range(), in.i64(), in.flag())));
             case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
             case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
             case UNLOCK -> new ShardRequest.Unlock(attempt(in), in.flag() ? lock(in) : null);

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.UnchangedSince;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.CheckedScan;
 import dev.varve.commands.shards.Descriptor;
@@ -64,7 +65,7 @@ class ShardCodecTest {
             new ShardRequest.Finish(ATTEMPT, 8),
             new ShardRequest.Ask(ATTEMPT),
             new ShardRequest.Raise(8),
-            new ShardRequest.Check(ATTEMPT, LOCK, List.of(new ShardRequest.Since(KeyRange.atLeast(A), 8, false))));
+            new ShardRequest.Check(ATTEMPT, LOCK, List.of(new UnchangedSince(KeyRange.atLeast(A), 8, false))));
 
     private static final List<ShardReply> REPLIES = List.of(
             new ShardReply.Locked(

@@ -3,7 +3,7 @@ package dev.varve.service.routing;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.Condition.Unchanged;
-import dev.varve.commands.shards.ShardRequest.Since;
+import dev.varve.commands.shards.ShardRequest;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadRequest;
@@ -76,7 +76,8 @@ final class UnchangedKeys {
         NavigableMap<byte[], Unchanged> sorted = new TreeMap<>(Arrays::compareUnsigned);
         keys.forEach(each -> sorted.merge(each.key(), each, (a, b) -> a.revision() < b.revision() ? a : b));
         List<A> answers = new ArrayList<>();
-        for (List<KeyRange> ranges : Since.inMessages(rangesOf(List.copyOf(sorted.values())), range -> range)) {
+        for (List<KeyRange> ranges :
+                ShardRequest.Check.inMessages(rangesOf(List.copyOf(sorted.values())), range -> range)) {
             answers.addAll(reads.replicas.askEach(
                     caller,
                     terms,
