@@ -8,11 +8,13 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.restore.Restore;
 import dev.varve.embedded.EmbeddedStore;
+import dev.varve.storage.CompactedException;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -53,6 +55,33 @@ class BackupsTest {
             assertThatThrownBy(() -> Backups.create(again, repository)).hasMessageContaining("incarnation");
             assertThat(Backups.create(again, repository, again.incarnation()).revision())
                     .isEqualTo(again.revision());
+        }
+    }
+
+    /** The restore writes the time because of the deadline, and so takes a revision itself. */
+    @Test
+    void aReaderThatHasSeenALaterWriteCannotContinueInTheRestoredStore(@TempDir Path directory) throws IOException {
+        Path repository = directory.resolve("repository");
+        Backups.Result backup;
+        long lost;
+        try (EmbeddedStore store = EmbeddedStore.open(directory.resolve("data"), StoreOptions.defaults())) {
+            store.put(FIRST, FIRST, Duration.ofDays(1));
+            backup = Backups.create(store, repository);
+            lost = store.put(SECOND, SECOND);
+        }
+        Environment system = Environment.system();
+        Path restored = directory.resolve("restored");
+        Restore.run(
+                OpenRepository.open(new DirectoryRepository(system, repository), null),
+                system,
+                restored,
+                Moment.parse(backup.name()));
+
+        try (Store again = EmbeddedStore.open(restored, StoreOptions.defaults())) {
+            assertThat(again.revision()).isGreaterThanOrEqualTo(lost);
+            assertThatThrownBy(() -> again.changes(lost))
+                    .isInstanceOf(CompactedException.class)
+                    .hasMessageContaining("lost");
         }
     }
 }

@@ -109,17 +109,28 @@ public final class PrefixCopy implements AutoCloseable {
         return sized.type().equals(Entry.STRING);
     }
 
-    /** Reads a large string. If the key has lost it meanwhile, the watch will report that. */
-    private void readAhead(byte[] key) {
+    /** Reads a large string. Returns false if the key has lost it meanwhile, which the watch will report. */
+    private boolean readAhead(byte[] key) {
         try {
             Entry entry = client.getEntry(key);
             if (entry != null) {
                 entries.put(key, entry.value());
                 ahead.put(key, entry.revision() == null ? 0 : number(entry.revision()));
             }
+            return entry != null;
         } catch (RefusedException e) {
             if (!e.code().equals(ErrorCode.WRONG_TYPE.code())) {
                 throw e;
+            }
+            return false;
+        }
+    }
+
+    /** The servers may have lost a value that is newer than the watch's position, and would never report that. */
+    private void readAheadAgain() {
+        for (byte[] key : List.copyOf(ahead.keySet())) {
+            if (ahead.getOrDefault(key, 0L) > number(revision) && !readAhead(key)) {
+                ahead.remove(key);
             }
         }
     }
@@ -169,6 +180,8 @@ public final class PrefixCopy implements AutoCloseable {
     private void applyChanges() {
         try (Watch started = client.watchWithSizes(prefix, revision)) {
             watch = started;
+            started.whenReconnected(this::readAheadAgain);
+            readAheadAgain();
             for (Changes next = started.next(); next != null; next = started.next()) {
                 apply(next);
                 revision = next.revision();

@@ -58,6 +58,9 @@ public final class Watch implements AutoCloseable {
     /** The collections that the last reported write has changed. */
     private List<CollectionInfo> collections = List.of();
 
+    /** Runs after each further connection. */
+    private Runnable onConnected = () -> {};
+
     private volatile boolean closed;
 
     Watch(Transport transport, byte[] prefix, @Nullable String after) {
@@ -78,6 +81,11 @@ public final class Watch implements AutoCloseable {
     Watch withSizes() {
         target = target.with(QueryParameters.LARGE, "size");
         return this;
+    }
+
+    /** Lets {@link #next} run a task after each reconnection. If it finds no server, the watch connects again. */
+    void whenReconnected(Runnable task) {
+        onConnected = task;
     }
 
     /** Connects. If the watch starts now, waits until the server has said at which revision that is. */
@@ -208,6 +216,8 @@ public final class Watch implements AutoCloseable {
         lines = new LineReader(answer.body());
         if (closed) {
             disconnect();
+        } else {
+            onConnected.run();
         }
     }
 

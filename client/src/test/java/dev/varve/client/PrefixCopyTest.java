@@ -66,6 +66,25 @@ class PrefixCopyTest {
     }
 
     @Test
+    void aLargeStringThatIsAheadOfTheWatchIsReadAgainAfterAnInterruption() throws Exception {
+        String large = "{\"key\":\"a\",\"type\":\"string\",\"size\":9}";
+        String watch = "HTTP/1.1 200 OK\r\n\r\n";
+        try (ScriptedServer server = ScriptedServer.stalling(
+                        entries("", "7-1"),
+                        watch + write(2, "\"put\":" + large) + "{\"end\":{\"code\":\"shutting-down\"}}\n",
+                        answer("200 OK", "ETag: \"7-3\"\r\n", "lost"),
+                        watch + write(900, "\"put\":" + entry("c", "3")),
+                        answer("200 OK", "ETag: \"7-2\"\r\n", "kept"));
+                VarveClient client = waiter.connect(server.url());
+                PrefixCopy copy = client.copy(new byte[0])) {
+            while (!text(copy).containsKey("c")) {
+                Thread.sleep(1); // Ends with an exception when the test has taken too long.
+            }
+            assertThat(text(copy)).isEqualTo(Map.of("a", "kept", "c", "3"));
+        }
+    }
+
+    @Test
     void itSaysWhenItsConnectionIsSilentAndFailsWithItsClient() throws Exception {
         try (ScriptedServer server =
                 ScriptedServer.stalling(entries(entry("a", "1"), "7-1"), "HTTP/1.1 200 OK\r\n\r\n", "")) {

@@ -17,6 +17,7 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,7 +79,20 @@ final class CommandModel {
     /** For each write, what takes it back. */
     private final Deque<List<Runnable>> undo = new ArrayDeque<>();
 
+    private final LongUnaryOperator following;
+    private long revision;
+
+    /** @param following returns the revision of the write that follows another one */
+    CommandModel(LongUnaryOperator following) {
+        this.following = following;
+    }
+
     long revision() {
+        return revision;
+    }
+
+    /** Returns the number of writes. */
+    int writes() {
         return undo.size();
     }
 
@@ -98,12 +112,14 @@ final class CommandModel {
 
     /** Begins a write. The changes that follow belong to it. Returns its revision. */
     long begin() {
-        undo.addLast(new ArrayList<>());
-        return undo.size();
+        long before = revision;
+        undo.addLast(new ArrayList<>(List.of(() -> revision = before)));
+        revision = following.applyAsLong(before);
+        return revision;
     }
 
     void put(byte[] key, byte[] value, @Nullable Deadline deadline) {
-        Value before = set(key, new Value(value, undo.size(), deadline));
+        Value before = set(key, new Value(value, revision, deadline));
         Deadline former = before == null ? null : before.deadline;
         if (deadline != null && deadline != former) { // Another deadline takes the place of the former one.
             deadlines.add(deadline);
@@ -142,8 +158,8 @@ final class CommandModel {
     }
 
     /** Takes back all writes behind a revision. */
-    void truncate(long revision) {
-        while (undo.size() > revision) {
+    void truncate(long kept) {
+        while (revision > kept) {
             undo.removeLast().reversed().forEach(Runnable::run);
         }
     }

@@ -16,6 +16,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.CrashMode;
@@ -59,7 +60,7 @@ final class CommandRun {
 
     private final RandomGenerator random;
     private final OperationGenerator generator;
-    private final CommandModel model = new CommandModel();
+    private final CommandModel model = new CommandModel(this::following);
     private final List<Named> named = new ArrayList<>();
     private final NavigableMap<byte[], byte[]> copy = new TreeMap<>(Arrays::compareUnsigned);
     private SimulatedEnvironment machine;
@@ -112,8 +113,16 @@ final class CommandRun {
         machine = SimulatedEnvironment.create(seed);
         store = open();
         changes = store.changes(0);
-        // A new store gets its level with the first write. One that is reopened before that raises its level later, by
-        // a write of its own, which the model cannot predict.
+        writeFirst();
+    }
+
+    private long following(long revision) {
+        RevisionGap gap = store.state().gaps().around(revision + 1);
+        return (gap == null ? revision : gap.end()) + 1;
+    }
+
+    /** The first write after an opening raises the level or skips revisions, which the model cannot predict. */
+    private void writeFirst() {
         store.write(new WriteBatch().delete(LAST), Durability.LEADER);
         acknowledged(model.begin(), Durability.LEADER);
     }
@@ -479,6 +488,7 @@ final class CommandRun {
         store = open();
         changes = store.changes(model.revision());
         endKeys();
+        writeFirst();
         compareAll();
     }
 
@@ -493,14 +503,16 @@ final class CommandRun {
         long survived = revision(machine);
         assertThat(survived).as("revision after a crash").isBetween(image.mustSurvive, model.revision());
         crashes++;
-        lost += (int) (model.revision() - survived);
+        int writes = model.writes();
         model.truncate(survived);
+        lost += writes - model.writes();
         named.removeIf(one -> one.revision > survived);
         durable = survived;
         accepted = survived;
         store = open();
         startCopy();
         endKeys();
+        writeFirst();
         compareAll();
     }
 

@@ -116,7 +116,8 @@ public class Reading implements ReadRequest {
             return;
         }
         terms.requireIncarnation(store.incarnation());
-        if (least.revision() <= store.revision()) {
+        if (shard != null || least.revision() <= store.revision()) { // The revision may be that of another shard.
+            requireNotLost();
             whenConsistent(then);
         } else if (view == null || least.revision() < SHARD_REVISION_MIN) {
             whenReached(least, then);
@@ -133,7 +134,22 @@ public class Reading implements ReadRequest {
 
     private void whenReached(RevisionToken least, Runnable then) {
         request.waitsFor(ReadRequest.Wait.REVISION);
-        await(done -> replica.awaitRevision(least.revision(), terms.deadlineNanos(), done), () -> whenConsistent(then));
+        await(done -> replica.awaitRevision(least.revision(), terms.deadlineNanos(), done), () -> {
+            requireNotLost();
+            whenConsistent(then);
+        });
+    }
+
+    /** Refuses a least revision whose write this store may have lost. */
+    public void requireNotLost() {
+        RevisionToken least = terms.least();
+        boolean hasKeys = shard != null || !hasShards(); // The gaps of a root contain revisions of its shards.
+        if (least != null && hasKeys && store.state().gaps().around(least.revision()) != null) {
+            throw new ServiceException(
+                    ServiceException.Kind.INVALID_ARGUMENT,
+                    "the write of revision " + least.revision() + " may have been lost, as by a recovery; read again"
+                            + " without Varve-Min-Revision");
+        }
     }
 
     private void whenConsistent(Runnable then) {

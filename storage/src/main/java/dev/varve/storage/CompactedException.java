@@ -3,8 +3,8 @@ package dev.varve.storage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The log no longer has the changes from which {@link Changes} should go on. A program that keeps a copy of the data
- * reads all of it again.
+ * The log no longer has the changes from which {@link Changes} should go on, or the store has lost writes that the
+ * reader has seen. A program that keeps a copy of the data reads all of it again.
  */
 public final class CompactedException extends StoreException {
 

@@ -377,7 +377,8 @@ public class Store implements AutoCloseable {
      * {@link StoreOptions#logRetentionBytes}.
      *
      * @param after the first write that is reported follows this one; {@link #revision} for those to come
-     * @throws CompactedException if the log no longer has the next change
+     * @throws CompactedException if the log no longer has the next change, or if the store has lost the write of that
+     *     revision: by a power cut before its fsync, or because the directory is an older copy
      */
     public Changes changes(long after) {
         return changes(after, key -> true);
@@ -390,7 +391,10 @@ public class Store implements AutoCloseable {
 
     // ---------------------------------------------------------------------------------------------------- the rest
 
-    /** Revision of the last visible write; 0 if nothing was ever written. */
+    /**
+     * Revision of the last visible write; 0 if nothing was ever written. The first write after reopening a store skips
+     * many revisions, so that no revision of a lost write returns.
+     */
     public long revision() {
         return state.visibleRevision();
     }

@@ -11,6 +11,7 @@ import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
@@ -460,10 +461,15 @@ public final class StoreReader {
     public Changes changes(long after, Predicate<byte[]> keys, Predicate<byte[]> channels) {
         requireOpen();
         long visible = state.visibleRevision();
-        if (after < 0 || after > visible) {
-            throw new StoreException(
-                    Kind.INVALID_ARGUMENT,
-                    "the changes cannot begin behind revision " + after + ", since the last one is " + visible);
+        if (after < 0) {
+            throw new StoreException(Kind.INVALID_ARGUMENT, "the changes cannot begin behind revision " + after);
+        }
+        RevisionGap gap = state.gaps().around(after);
+        if (after > visible || gap != null) {
+            throw new CompactedException(
+                    "the store does not have revision " + after + "; its write may have been lost, as by a recovery",
+                    gap == null ? visible : gap.end(),
+                    null);
         }
         if (chunked != null) {
             holdEdits(after);

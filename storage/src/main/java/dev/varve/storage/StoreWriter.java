@@ -2,12 +2,14 @@ package dev.varve.storage;
 
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.ClusterTime;
+import dev.varve.storage.engine.NextGap;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.GroupCommit;
@@ -37,6 +39,12 @@ public final class StoreWriter {
     /** Each write raises the store to this level, if it is below. */
     private volatile int levelDue;
 
+    /** Each write records this gap until the store has it. */
+    private volatile @Nullable RevisionGap gapDue;
+
+    /** True if the store was created by this opening, so that no copy of it can have had other writes. */
+    private final boolean created;
+
     /** Null in the store of a member of a group: the group writes to its log. */
     private final @Nullable GroupCommit commits;
 
@@ -52,6 +60,7 @@ public final class StoreWriter {
         this.counters = counters;
         this.openCheck = openCheck;
         this.encoder = new BatchEncoder(options);
+        this.created = state.log().lastIndex() == 1 && state.log().recovered().records() == 0;
         this.commits = member ? null : state.log().groupCommit(this::committed, options.maxPendingBytes());
     }
 
@@ -65,16 +74,21 @@ public final class StoreWriter {
 
     /**
      * Lets the next write raise the store to {@link StoreOptions#maxLevel}. The row is a part of that write, so it
-     * takes no revision of its own, and a store that is only read keeps its level. Not for the store of a member.
+     * takes no revision of its own, and a store that is only read keeps its level. That write also
+     * {@linkplain NextGap skips revisions}, unless the store is new. Not for the store of a member.
      */
     public void raiseLevel() {
         requireOwnLog();
-        boolean isNew = state.log().lastIndex() == 1 && state.log().recovered().records() == 0;
+        boolean isNew = created && state.log().lastIndex() == 1;
         if (state.clusterLevel() < ClusterLevel.USERS && !isNew) {
             // The time stood still while the store was closed. A deadline from before the jump would come too early.
             ClusterTime.jumpFirst(state, state.environment().wallMicros());
         }
+        boolean isFirstCall = levelDue == 0;
         levelDue = options.maxLevel();
+        if (isFirstCall && !created && level() >= ClusterLevel.VERSION_0_7) {
+            gapDue = NextGap.afterOpening(state);
+        }
     }
 
     /** Returns the level whose formats the next write may have. */
@@ -82,9 +96,19 @@ public final class StoreWriter {
         return Math.max(levelDue, state.clusterLevel());
     }
 
-    private FrameEncoder withLevel(FrameEncoder frames) {
+    /** Returns a write with the level and the gap that are due. */
+    private GroupCommit.Write logWrite(
+            FrameEncoder frames,
+            @Nullable RevisionFrame stamp,
+            Durability durability,
+            GroupCommit.@Nullable Completion completion) {
         int level = levelDue;
-        return level > state.clusterLevel() ? ClusterLevel.add(frames, level) : frames;
+        if (level > state.clusterLevel()) {
+            ClusterLevel.add(frames, level);
+        }
+        RevisionGap gap = gapDue;
+        RevisionFrame first = gap == null ? stamp : state.gaps().record(gap, stamp, frames, frames.frames() == 0);
+        return new GroupCommit.Write(frames, first, durability != Durability.ACCEPTED, completion);
     }
 
     // ------------------------------------------------------------------------------------------------------ steps
@@ -130,10 +154,10 @@ public final class StoreWriter {
             @Nullable RevisionFrame stamp,
             Durability durability,
             WriteCallback callback) {
-        GroupCommit.Write write = new GroupCommit.Write(
-                withLevel(frames),
+        GroupCommit.Write write = logWrite(
+                frames,
                 stamp,
-                durability != Durability.ACCEPTED,
+                durability,
                 (revision, failure) ->
                         callback.completed(revision, failure == null ? null : StoreFailures.writing(failure)));
         return () -> submit(batch, write, callback);
@@ -197,8 +221,7 @@ public final class StoreWriter {
 
     /** See {@link Store#write}. */
     long write(WriteBatch batch, Durability durability) {
-        GroupCommit.Write write =
-                new GroupCommit.Write(withLevel(encoder.encode(batch)), durability != Durability.ACCEPTED, null);
+        GroupCommit.Write write = logWrite(encoder.encode(batch), null, durability, null);
         admit(batch);
         state.pace(write.frames().sizeBytes());
         try {
@@ -238,6 +261,10 @@ public final class StoreWriter {
             bytes += frames.sizeBytes() - (long) frames.frames() * Frames.HEADER_BYTES;
         }
         state.apply(writes);
+        RevisionGap gap = gapDue;
+        if (gap != null && state.gaps().has(gap)) {
+            gapDue = null;
+        }
         state.publish();
         counters.committed(clientWrites, mutations, bytes);
         if (submitted > 0) {

@@ -6,7 +6,7 @@
  * bytes. Keys are ordered as unsigned bytes. A {@link dev.varve.storage.WriteBatch} is one atomic <em>client
  * write</em>.
  *
- * <p>Each client write gets a <em>revision</em>: the number of client writes that are committed, itself included. A
+ * <p>Each client write gets a <em>revision</em>, a number above that of all earlier writes. A
  * {@link dev.varve.storage.Snapshot} or {@link dev.varve.storage.Cursor} sees exactly the writes up to its revision,
  * whatever is written meanwhile.
  *

@@ -83,7 +83,7 @@ class StoreTest {
             assertThat(store.get(bytes("a"))).isNull();
             assertThat(store.get(bytes("b"))).isEmpty();
             assertThat(store.revision()).isEqualTo(3);
-            assertThat(store.put(bytes("c"), bytes("3"))).isEqualTo(4);
+            assertThat(store.put(bytes("c"), bytes("3"))).isGreaterThan(3);
         }
     }
 

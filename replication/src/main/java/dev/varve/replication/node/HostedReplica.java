@@ -195,6 +195,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
             returnLevel();
             if (requests().decides()) {
                 followLevel();
+                logGap();
             }
             if (leadingTerm() != 0 && !mayDecide()) {
                 peers().leaderTransfer().toUnhindered("this node " + lack(root, users));
@@ -220,6 +221,14 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     void beforeCommands() {
         following.set(false); // The row of an earlier term may still wait for its outcome.
         followLevel();
+        logGap();
+    }
+
+    /** Any entry records the gap of a recovery, but no client may be writing. */
+    private void logGap() {
+        if (raft().awaitsGap() && !store().state().isWithinWrite()) {
+            raft().logTime(leadingTerm());
+        }
     }
 
     /** Copies the level of the root if that is higher. Called on the leader, and repeated after a failure. */
@@ -252,6 +261,12 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         if (isEmpty()) {
             fetcher().behind(from);
         }
+    }
+
+    /** Replicas that return after a recovery of their shard may have a majority, and must not answer for it. */
+    @Override
+    public boolean isServing() {
+        return super.isServing() && root.hasTime() && !isOutdated();
     }
 
     @Override

@@ -18,6 +18,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.IOException;
@@ -135,6 +136,7 @@ public final class LostShards {
     private static void adapt(StoreRestore store, Rebirth order, Root root) throws IOException {
         Descriptor shard = order.shard;
         StateMachine state = store.state();
+        long settled = state.settledRevision();
         FrameEncoder early = ClusterLevel.add(new FrameEncoder(0), Math.max(root.level, state.clusterLevel()));
         if (ShardView.descriptorIn(state, shard.parent()) == null) {
             (order.parent != null ? order.parent : Descriptor.unknown(shard.parent())).addTo(early);
@@ -162,7 +164,13 @@ public final class LostShards {
         var _ = store.jumpTo(root.micros);
         // A restored prepared row may yet be finished, with a commit revision from before the loss.
         long least = Math.max(root.micros, root.revision + 1);
-        store.write(late.behind(new RevisionFrame(least, RevisionFrame.SETTLES_NOTHING)));
+        RevisionFrame stamp = new RevisionFrame(least, RevisionFrame.SETTLES_NOTHING);
+        if (root.level >= ClusterLevel.VERSION_0_7) {
+            long recovery = RevisionGap.recovery(root.incarnation, shard.id(), order.epoch);
+            long end = Math.max(least - 1, store.end().nextRevision() - 1);
+            stamp = state.gaps().record(new RevisionGap(settled, end, recovery), stamp, late, false);
+        }
+        store.write(late.behind(stamp));
     }
 
     private static Descriptor own(StateMachine state, int shard) throws IOException {

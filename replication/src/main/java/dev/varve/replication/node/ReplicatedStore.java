@@ -554,6 +554,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 && !raft.waitsForSpace()
                 && fetcher.progress() == null
                 && peers.known().isMember()
+                && !raft.awaitsGap()
                 && hasUsers();
     }
 

@@ -41,7 +41,7 @@ public interface ShardReplica extends Replica {
 
     /**
      * Returns whether reads should go to this replica. They should not while it is being fetched, is no member, knows
-     * no leader, lacks its users, or is about to be deleted.
+     * no leader, lacks its users or the gap of a recovery, or is about to be deleted.
      */
     boolean isServing();
 

@@ -114,6 +114,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final LogTruncation truncation;
     private final KnownLeader leader;
     private final ReplicaStateMachine applier;
+    private final LeaderGap gap;
 
     /** The term in which this node leads, or 0. */
     private volatile long leadingTerm;
@@ -224,6 +225,7 @@ public final class ReplicaNode implements AutoCloseable {
         this.vote = vote;
         this.listener = listener;
         this.members = new LogMembers(listener::members);
+        this.gap = new LeaderGap(state);
         long retentionBytes = retentionBytes(); // It may fail, so it comes before the replica takes its parts.
         this.self = RaftSettings.peer(store.nodeId());
         this.memory =
@@ -536,6 +538,9 @@ public final class ReplicaNode implements AutoCloseable {
 
         @Override
         public void applies(LogEntry entry) {
+            if (gap.followsEntries() && leader.name() != null && entry.term() == vote.term()) {
+                gap.applies(entry);
+            }
             // Only the founder's log spells the name of a former single server without a number: see Configurations.
             ByteBuffer frames = entry.type() == RecordType.WRITES ? entry.payload() : ByteBuffer.allocate(0);
             environment
@@ -568,7 +573,8 @@ public final class ReplicaNode implements AutoCloseable {
 
         @Override
         public void failed(Throwable cause) {
-            IOException ofStore = state.failure(); // JRaft's error names only the part that has failed.
+            // JRaft's error names only the part that has failed.
+            Throwable ofStore = state.failure() != null ? state.failure() : storage.failure();
             Throwable reason = ofStore == null ? cause : ofStore;
             failure = failure == null ? reason : failure;
             listener.failed(failure);
@@ -614,6 +620,9 @@ public final class ReplicaNode implements AutoCloseable {
                                     callback.followsClock() ? Math.max(time, revisionClock.getAsLong()) : 0, floor + 1),
                             callback.settledLimit())
                     : null;
+            if (part == WriteParts.NONE) {
+                stamp = gap.stamp(term, time, stamp, jump, !writes.isEmpty());
+            }
             ByteBuffer data = RaftEntries.takeOver(time, stamp, writes, jump.payload());
             Task task =
                     new Task(data.limit() > LargeEntries.BYTES_MIN ? standIn(data, proposal) : data, proposal, term);
@@ -664,6 +673,11 @@ public final class ReplicaNode implements AutoCloseable {
                 // The next entry has the time, too.
             }
         });
+    }
+
+    /** Returns whether this is a recovered shard that does not know yet which revisions it has lost. Never blocks. */
+    public boolean awaitsGap() {
+        return gap.awaitsRecoveryGap(vote.epoch());
     }
 
     /** See {@link ReadIndex#await}. */

@@ -69,7 +69,7 @@ class StandaloneStoreTest {
         }
         try (ServedStore served = serve()) {
             assertThat(served.replica().level()).as("for the first write").isEqualTo(ClusterLevel.HIGHEST);
-            assertThat(put(served, "later")).isEqualTo(revision + 1);
+            assertThat(put(served, "later")).isGreaterThan(revision);
             assertThat(served.view().level()).isEqualTo(ClusterLevel.HIGHEST);
 
             assertThat(put(served, "once")).isEqualTo(revision);

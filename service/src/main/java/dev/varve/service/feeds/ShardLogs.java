@@ -100,6 +100,7 @@ public final class ShardLogs {
         if (host != null) {
             PageCall.PAGE.serve(host, (replica, request) -> PageCall.answer(this, replica, request));
             ShardRevisions.REVISION.serve(host, (replica, after) -> ShardRevisions.answer(this, replica, after));
+            LostPositions.REACHED.serve(host, (replica, position) -> LostPositions.answer(this, replica, position));
             pastStrings.serve(host);
         }
     }

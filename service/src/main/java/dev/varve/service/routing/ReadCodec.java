@@ -15,6 +15,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.service.ReadTerms;
+import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.Stored;
 import java.util.Arrays;
@@ -79,6 +80,9 @@ final class ReadCodec {
     private static final List<Consistency> CONSISTENCIES =
             List.of(Consistency.LINEARIZABLE, Consistency.LEASE, Consistency.STALE);
 
+    /** Added to the consistency if the head ends with a least revision. */
+    private static final int HAS_LEAST = 0x80;
+
     private static final int HEAD_BYTES = 128;
 
     /** @param grantedBytes the size of the values for which the sender has memory */
@@ -110,14 +114,16 @@ final class ReadCodec {
 
     /** Writes the beginning of a question. The kind of the read follows. */
     static BodyWriter head(Sender sender, ReadTerms terms, long nowNanos, int grantedBytes) {
-        return new BodyWriter(HEAD_BYTES)
+        RevisionToken least = terms.least();
+        BodyWriter out = new BodyWriter(HEAD_BYTES)
                 .text(sender.user())
                 .i64(sender.usersRevision())
                 .i64(sender.secretId())
                 .i64(sender.tenant().connection())
-                .u8(CONSISTENCIES.indexOf(terms.consistency()))
+                .u8(CONSISTENCIES.indexOf(terms.consistency()) | (least == null ? 0 : HAS_LEAST))
                 .i64(TimeUnit.NANOSECONDS.toMillis(terms.deadlineNanos() - nowNanos))
                 .i32(grantedBytes);
+        return least == null ? out : out.i64(least.incarnation()).i64(least.revision());
     }
 
     static Head head(BodyReader in, long nowNanos) {
@@ -127,9 +133,12 @@ final class ReadCodec {
         long connection = in.i64();
         Sender sender = new Sender(
                 user, usersRevision, secretId, connection == 0 ? Tenant.user(user) : Tenant.connection(connection));
-        Consistency consistency = CONSISTENCIES.get(in.u8());
+        int demands = in.u8();
+        Consistency consistency = CONSISTENCIES.get(demands & ~HAS_LEAST);
         long deadlineNanos = nowNanos + TimeUnit.MILLISECONDS.toNanos(in.i64());
-        return new Head(sender, new ReadTerms(consistency, null, null, deadlineNanos), in.i32());
+        int grantedBytes = in.i32();
+        RevisionToken least = (demands & HAS_LEAST) == 0 ? null : new RevisionToken(in.i64(), in.i64());
+        return new Head(sender, new ReadTerms(consistency, least, null, deadlineNanos), grantedBytes);
     }
 
     // ---- Answers ----

@@ -98,7 +98,7 @@ final class RemoteReads implements ShardHost.Listener {
             default -> ShardQuestion.read(kind, in, reads, caller.tenant(), terms);
         };
         RevisionToken known = question instanceof KeyQuestion.Value value ? value.known() : null;
-        ReadTerms all = new ReadTerms(terms.consistency(), null, known, terms.deadlineNanos());
+        ReadTerms all = new ReadTerms(terms.consistency(), terms.least(), known, terms.deadlineNanos());
         RoutedReading reading = new RoutedReading(reads, caller, all, replica, request, null);
         switch (question) {
             case KeyQuestion ofKeys -> reading.begin(ofKeys);

@@ -244,6 +244,7 @@ final class ReplicaReads {
                     .reduce(floor, Math::max);
             openAndConfirm(
                     caller,
+                    terms,
                     locks,
                     shard -> ShardReads.clip(ranges, shard),
                     use,
@@ -296,13 +297,14 @@ final class ReplicaReads {
      */
     void openAndConfirm(
             Caller caller,
+            ReadTerms terms,
             LockSet locks,
             Function<Descriptor, List<KeyRange>> rangesOf,
             Use use,
             long floor,
             ShardSnapshots snapshots) {
         long deadlineNanos = reads.nanos() + TimeUnit.MILLISECONDS.toNanos(LOCKED_MILLIS_MAX);
-        ReadTerms brief = new ReadTerms(Consistency.LINEARIZABLE, null, null, deadlineNanos);
+        ReadTerms brief = new ReadTerms(Consistency.LINEARIZABLE, terms.least(), null, deadlineNanos);
         List<ShardQuestion<ShardSnapshot>> questions = new ArrayList<>();
         for (ShardReply.Locked shard : locks.shards()) {
             List<KeyRange> own = rangesOf.apply(shard.descriptor());

@@ -49,6 +49,7 @@ final class ShardHandlers {
         if (locked == ShardQuestion.UNLOCKED) {
             reading.whenCurrent(begin);
         } else {
+            reading.requireNotLost();
             begin.run();
         }
     }

@@ -32,6 +32,7 @@ import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -246,7 +247,7 @@ public final class ShardReads implements ReadRouter {
 
     /**
      * Returns the terms of a read on a sharded cluster. Neither a revision nor a replica's own state says how new
-     * another shard is.
+     * another shard is. So the shards only check that they have not lost the least revision.
      *
      * @param spans whether the read has keys in several shards
      */
@@ -257,7 +258,9 @@ public final class ShardReads implements ReadRouter {
         } else if (!spans || terms.consistency() != Consistency.STALE) {
             return terms;
         }
-        return new ReadTerms(Consistency.LINEARIZABLE, null, terms.known(), terms.deadlineNanos());
+        boolean keepsLeast = served.replica().level() >= ClusterLevel.VERSION_0_7;
+        return new ReadTerms(
+                Consistency.LINEARIZABLE, keepsLeast ? terms.least() : null, terms.known(), terms.deadlineNanos());
     }
 
     /** Returns whether this node has the users as of a revision of the root. */

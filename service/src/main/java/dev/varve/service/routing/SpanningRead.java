@@ -167,7 +167,7 @@ final class SpanningRead implements ReadRouter.Spanning {
                     LockedKeys locked =
                             new LockedKeys(locks.keys(), locks.shown(), cut, snapshots, lockedMicros(locks));
                     reads.replicas.openAndConfirm(
-                            caller, locks, locked::rangesToOpen, ShardSnapshot.Use.READ, 0, snapshots);
+                            caller, reading.terms, locks, locked::rangesToOpen, ShardSnapshot.Use.READ, 0, snapshots);
                     locks.shards().forEach(shard -> reads.shards.router().answered(shard.revision()));
                     // The shards may have seen a change of rights before this node has.
                     reads.shards.host().peers().awaitUsers(locks.revision(), reads.at(reading.terms.deadlineNanos()));

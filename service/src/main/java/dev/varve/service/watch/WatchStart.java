@@ -3,6 +3,7 @@ package dev.varve.service.watch;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.LostPositions;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardFeeds;
 import dev.varve.service.feeds.ShardLogs;
@@ -72,8 +73,20 @@ final class WatchStart {
     private void confirmed(List<ShardLogs.Confirmed> shards, @Nullable ServiceException failure) {
         if (failure != null) {
             outcome.refused(failure);
-            return;
+        } else if (fromNow) {
+            place(shards);
+        } else {
+            LostPositions.check(logs, tenant, shards, position, lost -> {
+                if (lost == null) {
+                    place(shards);
+                } else {
+                    outcome.refused(lost);
+                }
+            });
         }
+    }
+
+    private void place(List<ShardLogs.Confirmed> shards) {
         long highest =
                 shards.stream().mapToLong(ShardLogs.Confirmed::revision).max().orElse(0);
         position = position == ShardFeed.NOW ? highest : position;

@@ -64,7 +64,7 @@ public final class Watches implements AutoCloseable {
      *
      * @param prefix the keys to watch begin with it
      * @param after reports the writes behind this one; null for those to come
-     * @param deadlineNanos until when it may wait for a leader, and for the node to apply {@code after}
+     * @param deadlineNanos until when it may wait for a leader, and for shards to reach {@code after}
      */
     public void open(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
         if (logs.isSharded() || !leader.isNeeded()) {
@@ -103,12 +103,7 @@ public final class Watches implements AutoCloseable {
                 begin(caller, prefix, now, false, watcher);
                 return;
             }
-            Executor suspended = watcher.suspend();
-            served.replica()
-                    .awaitRevision(
-                            after.revision(),
-                            deadlineNanos,
-                            failure -> find(caller, prefix, after.revision(), failure, watcher, suspended));
+            find(caller, prefix, after.revision(), watcher);
         } catch (StoreException e) {
             watcher.refused(ServiceException.of(e));
         } catch (ServiceException e) {
@@ -149,15 +144,10 @@ public final class Watches implements AutoCloseable {
     }
 
     /** Checks whether the log has what follows a position, which may need the disk. */
-    private void find(
-            Caller caller,
-            byte[] prefix,
-            long after,
-            @Nullable StoreException failure,
-            Watcher watcher,
-            Executor suspended) {
+    private void find(Caller caller, byte[] prefix, long after, Watcher watcher) {
+        Executor suspended = watcher.suspend();
         boolean begun = pool.begin(caller.tenant(), () -> {
-            ServiceException refusal = refusal(after, failure);
+            ServiceException refusal = refusal(after);
             suspended.execute(() -> {
                 try {
                     if (refusal != null) {
@@ -175,18 +165,10 @@ public final class Watches implements AutoCloseable {
         }
     }
 
-    private @Nullable ServiceException refusal(long after, @Nullable StoreException failure) {
+    /** The node has all committed writes, so a position that it has not reached is that of a lost write. */
+    private @Nullable ServiceException refusal(long after) {
         try {
-            Store store = store();
-            if (failure != null && failure.kind() != StoreException.Kind.INVALID_ARGUMENT) {
-                return ServiceException.of(failure);
-            }
-            if (after > store.revision()) { // A single server has lost writes that were not on its disk yet.
-                return ServiceException.compacted(
-                        "the store no longer has revision " + after + "; its last one is " + store.revision(),
-                        store.revision());
-            }
-            store.changes(after).close();
+            store().changes(after).close();
             return null;
         } catch (StoreException e) {
             return ServiceException.of(e);

@@ -63,6 +63,11 @@ public record SpaceUse(
             return 0;
         }
 
+        /** The number of revisions from one to another, both inclusive, without those that the store has skipped. */
+        default long revisions(long first, long last) {
+            return last - first + 1;
+        }
+
         /** Upper limit of the part of the table that the range tombstones of a table above it cover, 0 to 1. */
         default double covered(TableInfo table, TableInfo upper) {
             return 1;
@@ -104,7 +109,7 @@ public record SpaceUse(
                 double released = hiding.released(table);
                 double ownBytes = Math.max(released, spentShare(levels, level, table, hiding)) * table.sizeBytes();
                 double most = hiddenShare(levels, level, table, hiding);
-                double likely = Math.min(most, likelyHiddenShare(levels, level, table, hiding.regarded(table), hits));
+                double likely = Math.min(most, likelyHiddenShare(levels, level, table, hiding, hits));
                 hidden += bytes * most + ownBytes;
                 likelyHidden += bytes * Math.max(released, likely) + ownBytes;
             }
@@ -120,7 +125,7 @@ public record SpaceUse(
      * @param level the level of the table
      */
     static double hiddenShare(List<List<TableInfo>> levels, int level, TableInfo table, Hiding hiding) {
-        double later = laterEntries(levels, level, table, hiding.regarded(table)) / Math.max(1, table.entries());
+        double later = laterEntries(levels, level, table, hiding) / Math.max(1, table.entries());
         double ranges = covering(levels, level, table, hiding).stream()
                 .mapToDouble(upper -> hiding.covered(table, upper))
                 .sum();
@@ -148,10 +153,11 @@ public record SpaceUse(
     }
 
     /** Estimates how many entries above a table lie in its key range and are newer than its regarded revision. */
-    private static double laterEntries(List<List<TableInfo>> levels, int level, TableInfo table, long regarded) {
+    private static double laterEntries(List<List<TableInfo>> levels, int level, TableInfo table, Hiding hiding) {
+        long regarded = hiding.regarded(table);
         double entries = 0;
         for (TableInfo upper : above(levels, level, table)) {
-            double later = laterPart(upper, regarded) * upper.entries();
+            double later = laterPart(upper, regarded, hiding) * upper.entries();
             entries +=
                     later / (level == 0 ? 1 : overlapping(levels, level, upper).size());
         }
@@ -159,9 +165,13 @@ public record SpaceUse(
     }
 
     /** The part of a table's revisions that is later than a given one. */
-    private static double laterPart(TableInfo table, long revision) {
+    private static double laterPart(TableInfo table, long revision, Hiding hiding) {
         long from = Math.max(revision + 1, table.minRevision());
-        return Math.max(0, table.maxRevision() - from + 1.0) / (table.maxRevision() - table.minRevision() + 1);
+        long last = table.maxRevision();
+        if (from > last || from == table.minRevision()) {
+            return from > last ? 0 : 1;
+        }
+        return Math.min(1, (double) hiding.revisions(from, last) / hiding.revisions(table.minRevision(), last));
     }
 
     /**
@@ -169,10 +179,11 @@ public record SpaceUse(
      * probability of about exp(-n / m).
      */
     private static double likelyHiddenShare(
-            List<List<TableInfo>> levels, int level, TableInfo table, long regarded, Map<Long, Double> hits) {
+            List<List<TableInfo>> levels, int level, TableInfo table, Hiding hiding, Map<Long, Double> hits) {
+        long regarded = hiding.regarded(table);
         double hit = 0;
         for (TableInfo upper : above(levels, level, table)) {
-            hit += laterPart(upper, regarded) * hits.getOrDefault(upper.id(), 0.0);
+            hit += laterPart(upper, regarded, hiding) * hits.getOrDefault(upper.id(), 0.0);
         }
         return 1 - Math.exp(-hit);
     }

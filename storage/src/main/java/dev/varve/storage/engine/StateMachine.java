@@ -16,6 +16,7 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.BlockCache;
@@ -56,6 +57,7 @@ import dev.varve.storage.versions.OldReaderWarning;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.RecentDeletes;
+import dev.varve.storage.versions.RevisionGaps;
 import dev.varve.storage.versions.RowListener;
 import dev.varve.storage.versions.RowOwners;
 import dev.varve.storage.versions.SnapshotExpiredException;
@@ -110,6 +112,7 @@ public final class StateMachine implements Closeable {
     private final Upkeep upkeep = new Upkeep();
     private final UserChanges users = new UserChanges();
     private final NewDeadlines newDeadlines = new NewDeadlines();
+    private final RevisionGaps gaps = new RevisionGaps();
     private final StateCopies copies;
     private final SplitHalt halt;
     private final Holds holds;
@@ -205,6 +208,7 @@ public final class StateMachine implements Closeable {
             users.publish(visible, applier.applied().revision());
             settledRevision = applier.applied().settledRevision();
             newDeadlines.published();
+            loadGaps();
             ValueSegments valueSegments = new ValueSegments(
                     environment.files(),
                     directory.path(),
@@ -240,6 +244,7 @@ public final class StateMachine implements Closeable {
                             snapshots,
                             applier::writtenRevision,
                             history),
+                    gaps,
                     node.work(),
                     damages,
                     quiet,
@@ -267,6 +272,20 @@ public final class StateMachine implements Closeable {
                 table.close(); // Its filter counts against the node's limit.
             }
             throw e;
+        }
+    }
+
+    private void loadGaps() {
+        if (clusterLevel() < ClusterLevel.VERSION_0_7) {
+            return;
+        }
+        byte[] start = IndexKey.of(Frames.SYSTEM, new byte[] {RevisionGap.KIND});
+        byte[] end = IndexKey.of(Frames.SYSTEM, new byte[] {RevisionGap.KIND + 1});
+        long revision = openSnapshot();
+        try (RangeReader rows = range(start, end, true, revision)) {
+            gaps.load(rows);
+        } finally {
+            releaseSnapshot(revision);
         }
     }
 
@@ -383,6 +402,7 @@ public final class StateMachine implements Closeable {
         users.applying(frame);
         newDeadlines.applying(frame);
         if (frame.keyspace() == Frames.SYSTEM) {
+            gaps.applying(frame);
             for (SystemChanges listener : systemChanges) {
                 listener.applying(frame);
             }
@@ -643,6 +663,11 @@ public final class StateMachine implements Closeable {
         return newDeadlines;
     }
 
+    /** The revisions that the store has skipped, because writes may have been lost. */
+    public RevisionGaps gaps() {
+        return gaps;
+    }
+
     /** The last revision that readers see. */
     public long visibleRevision() {
         return visible.revision();
@@ -806,7 +831,7 @@ public final class StateMachine implements Closeable {
         return manifestState().shard();
     }
 
-    /** True for a shard, and for the root from its split on. Then revisions follow the clock, and have gaps. */
+    /** True for a shard, and for the root from its split on. Then each revision follows the clock. */
     public boolean isSharded() {
         return manifestState().isSharded();
     }

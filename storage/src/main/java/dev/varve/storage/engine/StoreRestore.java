@@ -9,6 +9,7 @@ import dev.varve.storage.files.StagedDirectories;
 import dev.varve.storage.files.StateListener;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.files.StoreDirectory;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
@@ -16,6 +17,7 @@ import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.log.ClusterClock;
 import dev.varve.storage.log.LogEntry;
@@ -70,6 +72,9 @@ public final class StoreRestore implements Closeable {
 
     /** True once the replay has ended, and this store counts cluster time itself. */
     private boolean leads;
+
+    /** The last revision of the old store that this one has. Known once the replay has ended. */
+    private long replayedRevision;
 
     private boolean closed;
 
@@ -181,6 +186,7 @@ public final class StoreRestore implements Closeable {
         ClusterClock clock = state.log().clock();
         if (!leads) {
             leads = true;
+            replayedRevision = end.nextRevision() - 1;
             clock.logged(end.timeMicros());
             clock.lead();
         }
@@ -224,6 +230,13 @@ public final class StoreRestore implements Closeable {
 
     /** Makes the node the only member, closes the store, and publishes it. */
     public void finish() throws IOException {
+        if (leads && end.nextRevision() - 1 > replayedRevision && state().clusterLevel() >= ClusterLevel.VERSION_0_7) {
+            // The old store has given the revisions of the restore's own writes to other writes.
+            RevisionGap gap = new RevisionGap(
+                    replayedRevision, NextGap.afterOpening(state).end(), RevisionGap.RESTART);
+            FrameEncoder rows = new FrameEncoder(0);
+            amend(rows.behind(state.gaps().record(gap, null, rows, true)));
+        }
         closeAs(state.manifestState().identity().nodeId());
         requireNonNull(directory).publish(state.manifestState());
     }

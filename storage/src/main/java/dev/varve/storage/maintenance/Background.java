@@ -19,6 +19,7 @@ import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.ReadHorizon;
+import dev.varve.storage.versions.RevisionGaps;
 import dev.varve.storage.versions.ValueReader;
 import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
@@ -65,6 +66,7 @@ public final class Background implements AutoCloseable {
             ValueReader values,
             ValueSegments valueSegments,
             ReadHorizon readers,
+            RevisionGaps gaps,
             SharedWork work,
             Damages damages,
             Quiet quiet,
@@ -90,7 +92,15 @@ public final class Background implements AutoCloseable {
         this.editor =
                 new VersionEditor(directory, deleter, log, versions, tables, merger, damages, owner == LogOwner.GROUP);
         this.collector = new Collector(
-                environment.ticker(), log, editor, manifest::state, readers, options.segmentBytes(), damages, quiet);
+                environment.ticker(),
+                log,
+                editor,
+                manifest::state,
+                readers,
+                gaps,
+                options.segmentBytes(),
+                damages,
+                quiet);
         CompactionPicker picker = new CompactionPicker(options.memtableBytes());
         CompactionRunner runner = new CompactionRunner(
                 environment.ticker(), versions, editor, merger, collector, picker, readers, work, listener);

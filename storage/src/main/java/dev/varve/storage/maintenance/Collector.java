@@ -24,6 +24,7 @@ import dev.varve.storage.versions.Covers;
 import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.ReadHorizon;
+import dev.varve.storage.versions.RevisionGaps;
 import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionEditor.Files;
 import java.io.IOException;
@@ -64,6 +65,7 @@ final class Collector {
     private final VersionEditor editor;
     private final Supplier<ManifestState> manifest;
     private final ReadHorizon readers;
+    private final RevisionGaps gaps;
     private final int segmentBytes;
     private final Damages damages;
     private final Quiet quiet;
@@ -154,6 +156,11 @@ final class Collector {
         public long oldestRead() {
             return readers.oldest();
         }
+
+        @Override
+        public long revisions(long first, long last) {
+            return gaps.count(first, last);
+        }
     }
 
     /** May read tables, and needs the monitor. */
@@ -203,6 +210,7 @@ final class Collector {
             VersionEditor editor,
             Supplier<ManifestState> manifest,
             ReadHorizon readers,
+            RevisionGaps gaps,
             int segmentBytes,
             Damages damages,
             Quiet quiet) {
@@ -210,6 +218,7 @@ final class Collector {
         this.editor = editor;
         this.manifest = manifest;
         this.readers = readers;
+        this.gaps = gaps;
         this.damages = damages;
         this.quiet = quiet;
         this.lookCadence = new Cadence(ticker);

@@ -2,8 +2,13 @@ package dev.varve.storage.compaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.versions.RevisionGaps;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.AbstractList;
 import java.util.ArrayList;
@@ -49,6 +54,33 @@ class SpaceUseTest {
                 List.of(level(8, true), level(8, false), level(lastLevel / 8, false), level(lastLevel, false));
         var _ = SpaceUse.of(levels, SegmentBytes.NONE, List.of(), 0, TableInfo::maxRevision, _ -> 1);
         return accesses;
+    }
+
+    @Test
+    void skippedRevisionsDoNotDiluteTheNewEntriesOfATable() throws IOException {
+        long gap = 1L << 40;
+        TableInfo upper = new TableInfo(1, 1 << 20, 1000, 0, key(0), key(KEYS), 1, gap + 1000, 0);
+        TableInfo lower = new TableInfo(2, 1 << 20, 1000, 0, key(0), key(KEYS), 1, 1, 0);
+        RevisionGaps gaps = new RevisionGaps();
+        FrameEncoder row = new FrameEncoder(0);
+        new RevisionGap(100, gap + 100, RevisionGap.RESTART).addTo(row, true);
+        FrameCursor frame = FrameCursor.trusted(row.payload());
+        assertThat(frame.next()).isTrue();
+        gaps.applying(frame);
+        SpaceUse.Hiding hiding = new SpaceUse.Hiding() {
+            @Override
+            public long regarded(TableInfo table) {
+                return gap + 500;
+            }
+
+            @Override
+            public long revisions(long first, long last) {
+                return gaps.count(first, last);
+            }
+        };
+
+        assertThat(SpaceUse.hiddenShare(List.of(List.of(), List.of(upper), List.of(lower)), 2, lower, hiding))
+                .isEqualTo(0.5);
     }
 
     /** Each flush and each merge computes the space use. */

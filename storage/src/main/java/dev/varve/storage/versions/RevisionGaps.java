@@ -1,0 +1,112 @@
+package dev.varve.storage.versions;
+
+import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.RevisionGap;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.ConcurrentNavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The {@linkplain RevisionGap gaps} of a store, in memory. A client whose revision lies in a gap has seen a write that
+ * may be lost. Each gap is known here before a later revision is visible.
+ *
+ * <p>Thread safety: one thread at a time loads or applies; any thread reads.
+ */
+public final class RevisionGaps {
+
+    /** Beyond this number the two oldest gaps become one, and the revisions between them count as lost. */
+    public static final int GAPS_MAX = 1024;
+
+    private static final Logger logger = LoggerFactory.getLogger(RevisionGaps.class);
+
+    private final ConcurrentNavigableMap<Long, RevisionGap> byEnd = new ConcurrentSkipListMap<>();
+
+    /** Reads the rows of a store. If they are damaged, all revisions before the present one count as lost. */
+    public void load(RangeReader rows) {
+        try {
+            for (RangeItem row = rows.next(); row != null; row = rows.next()) {
+                put(row.key(), row.value());
+            }
+        } catch (IOException e) {
+            logger.warn("cannot read which revisions the store has skipped; earlier watches cannot resume", e);
+            byEnd.put(rows.revision(), new RevisionGap(-1, rows.revision(), RevisionGap.RESTART));
+        }
+    }
+
+    /** Notes a frame of the system keyspace that is about to be applied. */
+    public void applying(FrameCursor frame) {
+        if (frame.keyLength() == 0 || frame.payload().get(frame.keyOffset()) != RevisionGap.KIND) {
+            return;
+        }
+        byte[] key = frame.key();
+        if (frame.kind() == FrameKind.PUT) {
+            put(key, frame.value());
+        } else if (frame.kind() == FrameKind.DELETE) {
+            byEnd.values().removeIf(gap -> Arrays.equals(gap.key(), key));
+        }
+    }
+
+    private void put(byte[] key, byte[] value) {
+        RevisionGap gap = RevisionGap.of(key, value);
+        if (gap != null) {
+            byEnd.put(gap.end(), gap);
+        }
+    }
+
+    /**
+     * Adds a new gap to the frames of an entry, and returns the revision frame that must begin the entry. Further
+     * entries may repeat that until the store {@linkplain #has has} the gap.
+     *
+     * @param usual the revision frame that the entry would get without the gap, or null
+     * @param first true if the entry has no write to which the rows can belong
+     */
+    public RevisionFrame record(RevisionGap gap, @Nullable RevisionFrame usual, FrameEncoder frames, boolean first) {
+        gap.addTo(frames, first);
+        RevisionGap[] known = byEnd.headMap(gap.end()).values().toArray(RevisionGap[]::new);
+        if (known.length >= GAPS_MAX) {
+            new RevisionGap(known[0].start(), known[1].end(), known[1].recovery()).addTo(frames, false);
+            frames.add(FrameKind.DELETE, false, Frames.SYSTEM, known[0].key(), new byte[0]);
+        }
+        return usual == null
+                ? new RevisionFrame(gap.end() + 1, RevisionFrame.SETTLES_ALL)
+                : new RevisionFrame(Math.max(gap.end() + 1, usual.leastRevision()), usual.settledLimit());
+    }
+
+    /** Returns whether a gap has been applied. */
+    public boolean has(RevisionGap gap) {
+        return byEnd.containsKey(gap.end());
+    }
+
+    /** Returns whether the newest gap is that of a {@linkplain RevisionGap#recovery(long, int, int) recovery}. */
+    public boolean endsWith(long recovery) {
+        Map.Entry<Long, RevisionGap> newest = byEnd.lastEntry();
+        return newest != null && newest.getValue().recovery() == recovery;
+    }
+
+    /** Returns the newest gap that has a revision, or null. The gaps of a shard may overlap. */
+    public @Nullable RevisionGap around(long revision) {
+        RevisionGap found = null;
+        for (RevisionGap gap : byEnd.tailMap(revision, false).values()) {
+            found = gap.contains(revision) ? gap : found;
+        }
+        return found;
+    }
+
+    /** Returns about how many revisions from one to another were not skipped, and at least 1. Both are inclusive. */
+    public long count(long first, long last) {
+        long count = last - first + 1;
+        for (RevisionGap gap : byEnd.subMap(first, true, last, true).values()) {
+            count -= gap.end() - Math.max(gap.start(), first - 1);
+        }
+        return Math.max(1, count);
+    }
+}
