@@ -457,6 +457,7 @@ final class Verification implements AutoCloseable {
                     || name.equals(FileName.JOURNAL)
                     || name.equals(FileName.CLOCK)
                     || name.equals(FileName.SCRUB)
+                    || name.startsWith(FileName.PROGRESS)
                     || name.equals(FileName.INCOMING)
                     || name.equals(FileName.OUTGOING)
                     || name.equals(FileName.HELD)

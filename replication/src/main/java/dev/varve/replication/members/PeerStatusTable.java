@@ -25,6 +25,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongUnaryOperator;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -60,6 +61,7 @@ public final class PeerStatusTable {
     private final Map<String, Integer> answersInARow = new ConcurrentHashMap<>();
 
     private volatile TimeListener timeListener = (node, clusterMicros, askedNanos) -> {};
+    private volatile ObjLongConsumer<String> progressListener = (member, index) -> {};
     private volatile boolean closed;
 
     /**
@@ -80,6 +82,8 @@ public final class PeerStatusTable {
      * @param limitsLevel true if it could read a higher level, but its operator forbids that
      * @param certificates the certificates of its ports
      * @param ledMicros cluster time if it leads the root and has made its jump, otherwise {@link #UNKNOWN}
+     * @param storeIndex the last entry that its store has applied, or {@link #UNKNOWN}. Unlike {@code appliedIndex},
+     *     that entry is always on its disk
      */
     public record PeerStatus(
             String member,
@@ -98,7 +102,8 @@ public final class PeerStatusTable {
             int newestMessage,
             boolean limitsLevel,
             List<NodeProfile.Certificate> certificates,
-            long ledMicros) {
+            long ledMicros,
+            long storeIndex) {
 
         /** Stands for a number that a node does not know, or does not send because its version is older. */
         public static final long UNKNOWN = -1;
@@ -147,10 +152,7 @@ public final class PeerStatusTable {
                     .u8(certificates.size());
             certificates.forEach(
                     each -> out.text(each.port()).i64(each.expires().getEpochSecond()));
-            if (ledMicros != UNKNOWN) {
-                out.i64(ledMicros);
-            }
-            return out.bytes();
+            return out.i64(ledMicros).i64(storeIndex).bytes();
         }
 
         public static PeerStatus decode(byte[] body) {
@@ -174,6 +176,7 @@ public final class PeerStatusTable {
                     in.i32Or(0),
                     in.u8Or(0) != 0,
                     certificates(in),
+                    in.i64Or(UNKNOWN),
                     in.i64Or(UNKNOWN));
         }
 
@@ -239,6 +242,11 @@ public final class PeerStatusTable {
         timeListener = listener;
     }
 
+    /** Sets the listener for the member id and the {@code storeIndex} of each status. It must not block. */
+    public void onProgress(ObjLongConsumer<String> listener) {
+        progressListener = listener;
+    }
+
     /** Called when the members have changed. New members are asked from now on. */
     public void members(RaftConfiguration now) {
         memberNodes = Stream.concat(now.voters().stream(), now.learners().stream())
@@ -288,6 +296,7 @@ public final class PeerStatusTable {
     /** Notes the answer of a node. */
     void heard(String peer, PeerStatus status) {
         heard.put(peer, new Heard(status, ticker.nanos(), ticker.elapsedNanos()));
+        progressListener.accept(status.member(), status.storeIndex());
         answersInARow.merge(peer, 1, Integer::sum);
     }
 

@@ -76,6 +76,7 @@ final class GroupPeers {
                 store.state().clockLag().observe(clusterMicros, askedNanos);
             }
         });
+        statuses.onProgress(replica.progress()::applied);
         this.space = new LogSpace(store, bytesBehind -> {
             List<String> voters = known.members().voters();
             Map<String, Long> rooms = statuses.logRooms(voters, bytesBehind);
@@ -204,7 +205,8 @@ final class GroupPeers {
                 MessageIds.NEWEST,
                 options.profile().limitsLevel(),
                 isRoot ? options.profile().certificates().get() : List.of(),
-                isRoot ? store.state().log().clock().ledMicros() : PeerStatusTable.PeerStatus.UNKNOWN);
+                isRoot ? store.state().log().clock().ledMicros() : PeerStatusTable.PeerStatus.UNKNOWN,
+                store.state().appliedIndex());
     }
 
     /** Stops asking the other members. */

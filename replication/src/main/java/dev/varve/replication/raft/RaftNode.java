@@ -67,8 +67,9 @@ final class RaftNode extends VotingNode {
             ReadLease lease,
             ObjLongConsumer<String> onLeader,
             ElectionHaste haste,
+            KnownProgress progress,
             ReplicaOptions usual) {
-        super(group, self, log, vote, ticker, haste, usual);
+        super(group, self, log, vote, ticker, haste, progress, usual);
         this.memory = memory;
         this.largeEntries = largeEntries;
         this.replicatedLog = replicatedLog;

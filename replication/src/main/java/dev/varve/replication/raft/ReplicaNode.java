@@ -115,6 +115,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final KnownLeader leader;
     private final ReplicaStateMachine applier;
     private final LeaderGap gap;
+    private final KnownProgress progress;
 
     /** The term in which this node leads, or 0. */
     private volatile long leadingTerm;
@@ -226,6 +227,7 @@ public final class ReplicaNode implements AutoCloseable {
         this.listener = listener;
         this.members = new LogMembers(listener::members);
         this.gap = new LeaderGap(state);
+        this.progress = new KnownProgress(environment, store.directory());
         long retentionBytes = retentionBytes(); // It may fail, so it comes before the replica takes its parts.
         this.self = RaftSettings.peer(store.nodeId());
         this.memory =
@@ -239,6 +241,7 @@ public final class ReplicaNode implements AutoCloseable {
                 members,
                 this::unreadable,
                 truncation -> transport.schedule(truncation, TRUNCATED_MILLIS));
+        storage.neverTruncate(progress.index(store.nodeId()));
         LogRetention retention = new LogRetention(
                 retentionBytes,
                 state.log(),
@@ -259,6 +262,7 @@ public final class ReplicaNode implements AutoCloseable {
                 lease,
                 this::sawLeader,
                 haste,
+                progress,
                 options);
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
         this.leader = new KnownLeader(
@@ -357,6 +361,10 @@ public final class ReplicaNode implements AutoCloseable {
             } catch (RejectedExecutionException _) {
                 restartsTimer.set(false); // The next look tries again.
             }
+        }
+        progress.applied(store.nodeId(), state.appliedIndex());
+        if (progress.isSaveDue()) {
+            onPool(progress::save);
         }
         truncation.look();
         memory.look();
@@ -772,6 +780,11 @@ public final class ReplicaNode implements AutoCloseable {
         return failure;
     }
 
+    /** Returns how far the members are known to have come. The caller adds what they report. */
+    public KnownProgress progress() {
+        return progress;
+    }
+
     /** Returns what decides how much of the log is kept. */
     public LogTruncation truncation() {
         return truncation;
@@ -827,6 +840,8 @@ public final class ReplicaNode implements AutoCloseable {
         forgetTimers();
         transport.close();
         votes.cancel();
+        progress.applied(store.nodeId(), state.appliedIndex());
+        progress.close(!silently && state.failure() == null);
         closeQuietly(vote);
         closeQuietly(store::close);
     }

@@ -80,6 +80,9 @@ public final class VarveLogStorage implements LogStorage {
     /** The first index of the log as JRaft knows it. */
     private volatile long raftFirstIndex;
 
+    /** See {@link #neverTruncate}. */
+    private volatile long appliedBefore;
+
     /**
      * @param log the log; other code may only read it
      * @param recentBytes total size of the recent entries that are kept in memory, so that a follower that lags a
@@ -321,6 +324,7 @@ public final class VarveLogStorage implements LogStorage {
             return 0;
         }
         boolean done = change("entries cannot be appended", () -> {
+            requireKept(entries.getFirst().getId().getIndex() - 1); // JRaft skips a truncation into its snapshot.
             // The time of a new log is the time when its node was created, which differs between nodes.
             long before = log.lastIndex() == 0 ? 0 : log.state().timeMicros();
             long time = before;
@@ -456,9 +460,23 @@ public final class VarveLogStorage implements LogStorage {
         });
     }
 
+    /** Makes the node fail rather than drop an entry up to this one, which it has applied before its restart. */
+    void neverTruncate(long index) {
+        appliedBefore = index <= log.lastIndex() ? index : 0; // Otherwise the log itself is an old copy.
+    }
+
+    private void requireKept(long lastIndexKept) throws IOException {
+        if (lastIndexKept < appliedBefore) {
+            throw new IOException("the leader lacks the committed entries " + (lastIndexKept + 1) + " to "
+                    + appliedBefore + ", so other nodes have started on old copies of their files. This node may"
+                    + " have the only copy of these writes. Keep its directory, and start it with an empty one");
+        }
+    }
+
     @Override
     public boolean truncateSuffix(long lastIndexKept) {
         return change("the end of the log cannot be truncated", () -> {
+            requireKept(lastIndexKept);
             durable(terms -> terms.truncateSuffix(lastIndexKept));
             recent.truncateSuffix(lastIndexKept);
             members.truncateSuffix(lastIndexKept);

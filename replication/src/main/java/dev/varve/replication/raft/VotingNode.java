@@ -54,6 +54,7 @@ abstract class VotingNode extends NodeImpl {
     final ReplicaOptions usual;
 
     private final ElectionHaste haste;
+    private final KnownProgress progress;
 
     /** When a leader's message last arrived, or the election timer was last restarted by this class. */
     private volatile long quietSinceNanos;
@@ -71,12 +72,14 @@ abstract class VotingNode extends NodeImpl {
             VoteFile vote,
             Ticker ticker,
             ElectionHaste haste,
+            KnownProgress progress,
             ReplicaOptions usual) {
         super(group, self);
         this.log = log;
         this.vote = vote;
         this.ticker = ticker;
         this.haste = haste;
+        this.progress = progress;
         this.usual = usual;
         this.quietSinceNanos = ticker.nanos();
         // A node that has had a term may have answered a leader just before its restart.
@@ -261,10 +264,14 @@ abstract class VotingNode extends NodeImpl {
         return new LogId(candidate.getLastLogIndex(), candidate.getLastLogTerm());
     }
 
-    /** Ignores a pre-vote that arrives after a leader was heard. JRaft would depose that leader, within its lease. */
+    /**
+     * Ignores a pre-vote that arrives after a leader was heard. JRaft would depose that leader, within its lease. Also
+     * ignores that of an {@linkplain KnownProgress old copy}. So an election begins only if a majority of intact logs
+     * is not ahead of the candidate's.
+     */
     @Override
     public void handlePreVoteResponse(PeerId voter, long term, RequestVoteResponse response) {
-        if (getLeaderId() == null) {
+        if (getLeaderId() == null && !progress.isOldCopy(voter.toString(), LastIndexField.of(response))) {
             super.handlePreVoteResponse(voter, term, response);
         }
     }
@@ -287,6 +294,18 @@ abstract class VotingNode extends NodeImpl {
                 && ticker.nanos() - quietSinceNanos > TimeUnit.MILLISECONDS.toNanos(2 * periodMillis);
     }
 
+    /** Refuses a candidate that is an {@linkplain KnownProgress old copy}, and lets the candidate check this node. */
+    @Override
+    public Message handlePreVoteRequest(RequestVoteRequest request) {
+        Message answer = preVote(request);
+        if (!(answer instanceof RequestVoteResponse response)) {
+            return answer;
+        }
+        boolean isOldCopy = progress.isOldCopy(request.getServerId(), request.getLastLogIndex());
+        return LastIndexField.add(
+                isOldCopy ? response.toBuilder().setGranted(false).build() : response, log.lastIndex());
+    }
+
     /**
      * Also grants the pre-vote to an unknown candidate with a newer log, if no leader is known. That log may have
      * members that this node has not heard of (Ongaro, "Consensus: Bridging Theory and Practice", section 4.1). A
@@ -295,8 +314,7 @@ abstract class VotingNode extends NodeImpl {
      * <p>A leader grants none, unless it is handing over. JRaft's does if one follower has been silent for an election
      * timeout, so that follower could depose it after a pause.
      */
-    @Override
-    public Message handlePreVoteRequest(RequestVoteRequest request) {
+    private Message preVote(RequestVoteRequest request) {
         Message answer = super.handlePreVoteRequest(excuseShorterLog(request));
         if (answer instanceof RequestVoteResponse grant && grant.getGranted() && isLeader()) {
             return grant.toBuilder().setGranted(false).build();

@@ -88,7 +88,8 @@ class LevelRaisingTest {
                 MessageIds.NEWEST,
                 false,
                 List.of(),
-                PeerStatusTable.PeerStatus.UNKNOWN);
+                PeerStatusTable.PeerStatus.UNKNOWN,
+                0);
         node.handle(MessageIds.STATUS, (from, body, reply) -> reply.answer(status.encode()));
     }
 

@@ -38,7 +38,8 @@ class PeerStatusTableTest {
             0,
             false,
             List.of(),
-            PeerStatus.UNKNOWN);
+            PeerStatus.UNKNOWN,
+            0);
 
     /** The checkpoint of a restored store names a member that never ran. A node that joins sees it first. */
     @Test

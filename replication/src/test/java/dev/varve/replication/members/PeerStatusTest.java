@@ -35,7 +35,8 @@ class PeerStatusTest {
             84,
             true,
             List.of(new NodeProfile.Certificate("raft", Instant.ofEpochSecond(1L << 31))),
-            1L << 49);
+            1L << 49,
+            7);
 
     @Test
     void aStatusArrivesAsItWasSent() {
@@ -67,13 +68,14 @@ class PeerStatusTest {
                         0,
                         false,
                         List.of(),
+                        PeerStatus.UNKNOWN,
                         PeerStatus.UNKNOWN));
     }
 
     @Test
     void version020SendsNoLimitAndNoCertificates() {
         byte[] whole = STATUS.encode();
-        int added = 1 + 1 + 2 + "raft".length() + 2 * Long.BYTES;
+        int added = 1 + 1 + 2 + "raft".length() + 3 * Long.BYTES;
 
         PeerStatus status = PeerStatus.decode(Arrays.copyOf(whole, whole.length - added));
 
@@ -84,12 +86,12 @@ class PeerStatusTest {
 
     @Test
     void version050SendsNoClusterTime() {
-        byte[] old = Arrays.copyOf(STATUS.encode(), STATUS.encode().length - Long.BYTES);
+        byte[] old = Arrays.copyOf(STATUS.encode(), STATUS.encode().length - 2 * Long.BYTES);
 
         PeerStatus status = PeerStatus.decode(old);
 
         assertThat(status.ledMicros()).isEqualTo(PeerStatus.UNKNOWN);
-        assertThat(status.encode()).isEqualTo(old);
+        assertThat(status.storeIndex()).isEqualTo(PeerStatus.UNKNOWN);
     }
 
     @Test

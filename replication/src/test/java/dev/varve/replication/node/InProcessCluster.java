@@ -250,6 +250,16 @@ public final class InProcessCluster implements AutoCloseable {
         disks.put(name, new SimulatedFileSystem());
     }
 
+    /** Gives a node that is down another disk. */
+    void replaceDisk(String name, SimulatedFileSystem disk) {
+        disks.put(name, disk);
+    }
+
+    /** See {@link Invariants#ignoreEntries}. */
+    void ignoreEntries() {
+        invariants.ignoreEntries();
+    }
+
     /** Starts a node that none of the others has been told of, and does not wait for it. */
     public void startStranger(String name) throws Exception {
         place(name);

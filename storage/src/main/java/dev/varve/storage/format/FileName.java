@@ -30,6 +30,8 @@ public record FileName(FileKind kind, long id) {
     public static final String CLOCK = "clock";
     /** The file with the position of an unfinished scrub. It is no part of the store, and older versions ignore it. */
     public static final String SCRUB = ".scrub";
+    /** The file with the progress of a group's members. It is no part of the store, and older versions ignore it. */
+    public static final String PROGRESS = ".progress";
     /** The directory for files that are being fetched from another member. It is kept until the fetch is complete. */
     public static final String INCOMING = "incoming";
     /** Where earlier versions kept the files that they sent to another member. Opening a store removes it. */
