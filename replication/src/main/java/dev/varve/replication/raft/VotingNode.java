@@ -18,6 +18,8 @@ import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogState;
 import dev.varve.storage.log.VoteFile;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -64,6 +66,12 @@ abstract class VotingNode extends NodeImpl {
 
     /** The last term whose leader has asked this node to take over. It has given up its lease before. */
     private volatile long releasedTerm = -1;
+
+    /** The voters whose logs were not ahead of this node's in a pre-vote. Guarded by the lock of the node. */
+    private final Set<PeerId> notAhead = new HashSet<>();
+
+    /** The value of {@link #quietSinceNanos} for which {@link #notAhead} holds. */
+    private long notAheadSinceNanos;
 
     VotingNode(
             String group,
@@ -267,12 +275,41 @@ abstract class VotingNode extends NodeImpl {
     /**
      * Ignores a pre-vote that arrives after a leader was heard. JRaft would depose that leader, within its lease. Also
      * ignores that of an {@linkplain KnownProgress old copy}. So an election begins only if a majority of intact logs
-     * is not ahead of the candidate's.
+     * is not ahead of the candidate's, or if no log at all is ahead. No voter is left to wait for then.
      */
     @Override
     public void handlePreVoteResponse(PeerId voter, long term, RequestVoteResponse response) {
-        if (getLeaderId() == null && !progress.isOldCopy(voter.toString(), LastIndexField.of(response))) {
+        if (getLeaderId() != null) {
+            return;
+        }
+        if (!progress.isOldCopy(voter.toString(), PreVoteFields.lastIndex(response)) || !response.getGranted()) {
             super.handlePreVoteResponse(voter, term, response);
+        }
+        if (response.getGranted() || PreVoteFields.isWithheld(response)) {
+            RequestVoteResponse grant = response.toBuilder().setGranted(true).build();
+            unanimousWith(voter, term).forEach(each -> super.handlePreVoteResponse(each, term, grant));
+        }
+    }
+
+    /**
+     * Notes that a voter's log is not ahead. Returns the other voters if that holds for all of them, and otherwise none.
+     */
+    private Set<PeerId> unanimousWith(PeerId voter, long term) {
+        writeLock.lock();
+        try {
+            if (getNodeState() != State.STATE_FOLLOWER || term != internals.term()) {
+                return Set.of();
+            }
+            if (notAheadSinceNanos != quietSinceNanos) { // A leader may have changed the logs.
+                notAheadSinceNanos = quietSinceNanos;
+                notAhead.clear();
+            }
+            notAhead.add(voter);
+            Set<PeerId> others = new HashSet<>(internals.members().listPeers());
+            others.remove(getServerId());
+            return notAhead.containsAll(others) ? others : Set.of();
+        } finally {
+            writeLock.unlock();
         }
     }
 
@@ -302,8 +339,7 @@ abstract class VotingNode extends NodeImpl {
             return answer;
         }
         boolean isOldCopy = progress.isOldCopy(request.getServerId(), request.getLastLogIndex());
-        return LastIndexField.add(
-                isOldCopy ? response.toBuilder().setGranted(false).build() : response, log.lastIndex());
+        return PreVoteFields.add(response, log.lastIndex(), isOldCopy);
     }
 
     /**

@@ -101,6 +101,46 @@ class OldCopyTest {
         }
     }
 
+    /** Copies the files of a follower. All nodes then learn that it has applied a write of its name. */
+    private static SimulatedFileSystem outdatedCopy(InProcessCluster cluster, String node) throws Exception {
+        SimulatedFileSystem copy = stopAndCopy(cluster, node);
+        cluster.start(node);
+        long revision = MembersTest.put(cluster.node(node), node, "");
+        until(node + " has applied it", () -> store(cluster, node).revision() >= revision);
+        String member = store(cluster, node).nodeId();
+        long index = store(cluster, node).state().appliedIndex();
+        for (String other : InProcessCluster.NAMES) {
+            until(other + " knows that", () -> raft(cluster, other).progress().index(member) >= index);
+        }
+        return copy;
+    }
+
+    /** As with disk snapshots of different moments, each node knows that the earlier ones are old copies. */
+    @Test
+    void theLatestLogIsElectedOnceAllVotersAnswer() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            String leader = cluster.awaitLeader(null);
+            String oldest = cluster.other(leader);
+            String older = cluster.other(leader, oldest);
+            SimulatedFileSystem first = outdatedCopy(cluster, oldest);
+            SimulatedFileSystem second = outdatedCopy(cluster, older);
+            List.of(oldest, older, leader).forEach(cluster::stop); // The copies would forget a handover's election.
+            cluster.replaceDisk(oldest, first);
+            cluster.replaceDisk(older, second);
+
+            for (String node : InProcessCluster.NAMES) {
+                cluster.startUnready(node);
+            }
+
+            for (String node : InProcessCluster.NAMES) {
+                until(
+                        node + " has the last write",
+                        () -> cluster.node(node).unready() == null
+                                && store(cluster, node).get(older.getBytes(UTF_8)) != null);
+            }
+        }
+    }
+
     /** A node that was off since the copy was made cannot know of it. */
     @Test
     void aNodeThatHasTheLostWriteFails() throws Exception {
