@@ -61,6 +61,7 @@
         <!-- Empty: three, or five with shards. -->
         <nodes></nodes>
         <shards>false</shards>
+        <skew>false</skew>
         <clients>32</clients>
         <!-- Empty: all kinds. -->
         <faults></faults>
@@ -78,6 +79,7 @@
                 <varve.seed>${seed}</varve.seed>
                 <varve.chaos.nodes>${nodes}</varve.chaos.nodes>
                 <varve.chaos.shards>${shards}</varve.chaos.shards>
+                <varve.chaos.skew>${skew}</varve.chaos.skew>
                 <varve.chaos.clients>${clients}</varve.chaos.clients>
                 <varve.chaos.faults>${faults}</varve.chaos.faults>
               </systemPropertyVariables>

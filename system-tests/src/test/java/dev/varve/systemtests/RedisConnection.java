@@ -54,6 +54,12 @@ public final class RedisConnection implements AutoCloseable {
 
     /** Sends a command. It makes no copy of a whole large word. */
     public void send(String... words) throws IOException {
+        buffer(words);
+        out.flush();
+    }
+
+    /** Keeps a short command, so that it arrives together with the next one that is sent. */
+    public void buffer(String... words) throws IOException {
         out.write(("*" + words.length + "\r\n").getBytes(ISO_8859_1));
         for (String word : words) {
             out.write(("$" + word.length() + "\r\n").getBytes(ISO_8859_1));
@@ -63,7 +69,6 @@ public final class RedisConnection implements AutoCloseable {
             }
             out.write("\r\n".getBytes(ISO_8859_1));
         }
-        out.flush();
     }
 
     /** Reads the next reply or message. */

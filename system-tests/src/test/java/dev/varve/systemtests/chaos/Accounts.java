@@ -4,20 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.Change;
 import dev.varve.client.Changes;
-import dev.varve.client.PositionLostException;
-import dev.varve.client.RefusedException;
-import dev.varve.client.VarveClient;
-import dev.varve.client.VarveException;
-import dev.varve.client.Watch;
 import dev.varve.systemtests.chaos.Session.Reply;
 import dev.varve.testkit.history.Outcome.Kind;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -243,50 +236,30 @@ final class Accounts {
     // ---- Watches ----
 
     /** Keeps a copy of the accounts until {@link #endWatches}. It starts again from a range after so many lines. */
-    void watch(Session session, List<String> urls, int linesMax) throws InterruptedException {
+    void watch(Session session, int linesMax) throws InterruptedException {
         boolean ended = false;
         while (!ended) {
             session.wander();
             Reply range = range(session, false);
             ended = range.text().contains(END);
             if (range.isDone() && !ended) {
-                List<String> order = new ArrayList<>(urls);
-                order.addFirst(order.remove(session.random().nextInt(order.size())));
-                ended = follow(String.join(",", order), range, linesMax);
+                ended = follow(session, range, linesMax);
             }
         }
     }
 
     /** Returns whether the watch has seen the end. */
-    private boolean follow(String urls, Reply range, int linesMax) {
+    private boolean follow(Session session, Reply range, int linesMax) {
         NavigableMap<Long, long[]> states = new ConcurrentSkipListMap<>(Map.of(range.revision(), state(range)));
         watches.add(states);
-        String after = StoreClient.revisionIn(range.text());
-        boolean started = false;
-        try (VarveClient client = VarveClient.connect(urls);
-                Watch watch = client.watch(PREFIX.getBytes(UTF_8), after)) {
-            started = true;
-            for (int i = 0; i < linesMax; i++) {
-                if (!apply(Objects.requireNonNull(watch.next()), states)) {
-                    return true;
-                }
-            }
-        } catch (PositionLostException compacted) { // The log is short, and a fetched replica has none.
-            positionsLost.incrementAndGet();
-            chaos.timeline().note(compacted.toString());
-        } catch (VarveException e) {
-            // Only a watch that has started waits for the nodes without a limit.
-            boolean allowed = e instanceof RefusedException refusal
-                    ? chaos.http().tellsOfDamage("\"code\":\"" + refusal.code() + '"')
-                    : !started || Thread.currentThread().isInterrupted();
-            if (allowed) {
-                chaos.timeline().note("a watch ends: " + e);
-            } else {
-                chaos.violation(Check.ANSWERS, "a watch fails: " + e);
-            }
-        }
+        Session.WatchEnd end = session.watch(
+                PREFIX,
+                StoreClient.revisionIn(range.text()),
+                () -> {},
+                line -> apply(line, states) && states.size() <= linesMax);
+        positionsLost.addAndGet(end == Session.WatchEnd.POSITION_LOST ? 1 : 0);
         compare(states);
-        return false;
+        return end == Session.WatchEnd.STOPPED && states.size() <= linesMax;
     }
 
     /** Adds the state after a line. Returns false at the end. */

@@ -16,7 +16,8 @@ class AccountsTest {
     @Test
     void aRestoredMomentWithATornOrInventedTransferIsAViolation(@TempDir Path directory) {
         try (StoreClient http = new StoreClient()) {
-            Chaos chaos = new Chaos(http, new Chaos.Plan(List.of(), 0, Duration.ZERO, Set.of(), 1, true), directory);
+            Chaos chaos =
+                    new Chaos(http, new Chaos.Plan(List.of(), 0, Duration.ZERO, Set.of(), 1, true, false), directory);
             Accounts accounts =
                     new Accounts(chaos, new ShardOperator(chaos, List.of(), Duration.ZERO, new SplittableRandom(1)));
 

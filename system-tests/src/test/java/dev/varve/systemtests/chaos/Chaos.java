@@ -64,7 +64,7 @@ final class Chaos {
     private final Plan plan;
     private final Path directory;
     private final SplittableRandom random;
-    private final Recorder recorder = new Recorder(Ticker.system());
+    private final Recorder recorder;
     private final Timeline timeline;
     private final Throughput throughput = new Throughput();
     private final Keyspace keyspace;
@@ -84,8 +84,16 @@ final class Chaos {
      * @param faults the kinds of faults that may happen; empty for all
      * @param seed from which everything follows that is drawn
      * @param shards true to enable, split, move, balance and archive shards meanwhile. That takes five nodes
+     * @param skew true to give the nodes {@link SkewedClocks}
      */
-    record Plan(List<String> names, int clients, Duration length, Set<String> faults, long seed, boolean shards) {}
+    record Plan(
+            List<String> names,
+            int clients,
+            Duration length,
+            Set<String> faults,
+            long seed,
+            boolean shards,
+            boolean skew) {}
 
     /** Something that comes true by itself. */
     @FunctionalInterface
@@ -109,6 +117,7 @@ final class Chaos {
         this.http = http;
         this.plan = plan;
         this.directory = directory;
+        this.recorder = new Recorder(Ticker.system(), !plan.shards());
         this.timeline = new Timeline(directory.resolve("events.log"));
         this.random = new SplittableRandom(plan.seed());
         this.keyspace = new Keyspace(places(), plan.shards());
@@ -146,6 +155,11 @@ final class Chaos {
 
     boolean hasShards() {
         return plan.shards();
+    }
+
+    /** Returns how far the wall clocks differ, apart from that of the one node whose clock is wrong. */
+    int skewMillis() {
+        return plan.skew() ? SkewedClocks.SPREAD_MILLIS : 0;
     }
 
     /** True when no further call is to begin. */
@@ -280,9 +294,10 @@ final class Chaos {
         String nodeOfClock = names.get(1);
         String nodeOfDisk = names.getLast();
         SlowDisks slowDisks = new SlowDisks(tools, directory);
+        SkewedClocks skew = plan.skew() ? new SkewedClocks(tools, names, plan.seed()) : null;
         Path clock = directory.resolve("clock");
         MachineFaults.setClock(clock, 0);
-        for (String name : plan.shards() ? names : List.<String>of()) {
+        for (String name : names) {
             redisPorts.put(name, FreePort.find());
         }
         try (FaultNetwork network = new FaultNetwork(random.split());
@@ -294,20 +309,29 @@ final class Chaos {
                         ARGUMENTS,
                         network,
                         (name, _, arguments) -> MachineFaults.command(
-                                name, slowDisks, name.equals(nodeOfClock) ? clock : null, command(name, arguments)));
-                ShardChaos shards = plan.shards()
-                        ? new ShardChaos(this, cluster, redisPorts, directory, plan.length(), random.split())
-                        : null) {
-            Map<String, Fault> ofProcesses = new ProcessFaults(cluster).all();
-            ofProcesses.putAll(
-                    new MachineFaults(this, cluster, directory, slowDisks, disk, nodeOfDisk, clock, nodeOfClock).all());
-            ofProcesses.putAll(new MemberFaults(cluster, directory).all());
-            Map<String, Fault> ofNetwork = new NetworkFaults(network, names).all();
-            if (shards != null) {
-                shards.adapt(ofProcesses);
+                                name,
+                                slowDisks,
+                                skew,
+                                name.equals(nodeOfClock) ? clock : null,
+                                command(name, arguments)));
+                Clients clients = new Clients(this, cluster, redisPorts, random.split())) {
+            Journal journal = new Journal(this, clients);
+            Workloads workloads = new Workloads(this, clients, List.of(journal));
+            try (ShardChaos shards = plan.shards()
+                    ? new ShardChaos(this, cluster, clients, journal, directory, plan.length(), random.split())
+                    : null) {
+                Map<String, Fault> ofProcesses = new ProcessFaults(cluster).all();
+                ofProcesses.putAll(
+                        new MachineFaults(this, cluster, directory, slowDisks, disk, nodeOfDisk, clock, nodeOfClock)
+                                .all());
+                ofProcesses.putAll(new MemberFaults(cluster, directory).all());
+                Map<String, Fault> ofNetwork = new NetworkFaults(network, names).all();
+                if (shards != null) {
+                    shards.adapt(ofProcesses);
+                }
+                restrict(ofProcesses, ofNetwork);
+                return run(cluster, network, file, workloads, shards, ofProcesses, ofNetwork);
             }
-            restrict(ofProcesses, ofNetwork);
-            return run(cluster, network, file, shards, ofProcesses, ofNetwork);
         } finally {
             http.close();
         }
@@ -316,6 +340,7 @@ final class Chaos {
     private List<String> command(String node, List<String> arguments) {
         List<String> options = jvmOptions(node, arguments);
         List<String> line = new ArrayList<>(arguments);
+        line.add("--resp=127.0.0.1:" + redisPorts.get(node));
         if (node.hashCode() % 2 == 0) { // Each run has both kinds of reads.
             line.add("--reads=lease");
         }
@@ -323,7 +348,6 @@ final class Chaos {
             // More nodes share the processors.
             options.addAll(
                     List.of("-XX:TieredStopAtLevel=1", "-XX:-UseG1GC", "-XX:+UseSerialGC", "-Dvarve.warm-up=false"));
-            line.add("--resp=127.0.0.1:" + redisPorts.get(node));
         }
         return Program.command(options, line);
     }
@@ -358,6 +382,7 @@ final class Chaos {
             ClusterProcesses cluster,
             FaultNetwork network,
             HistoryFile file,
+            Workloads workloads,
             @Nullable ShardChaos shards,
             Map<String, Fault> ofProcesses,
             Map<String, Fault> ofNetwork)
@@ -383,6 +408,7 @@ final class Chaos {
         if (shards != null) {
             attempt(Check.HARNESS, () -> shards.start(threads));
         }
+        workloads.start(threads);
         for (int i = 0; i < plan.clients(); i++) {
             threads.add(Thread.startVirtualThread(
                     new ChaosClient(i, this, i % ChaosClient.OF_A_PLACE == 0 ? fronts : direct, random.split())));
@@ -396,13 +422,17 @@ final class Chaos {
         if (shards != null) {
             attempt(Check.HARNESS, shards::awaitEnough);
         }
+        awaitInPeace(
+                cluster,
+                "the workloads do not advance although nothing is done to the nodes",
+                () -> workloads.haveWorked() || isOver());
         throughput.end(recorder.nanos());
         stopped = true;
         say("the faults have ended, and the last checks begin");
         for (Thread thread : threads) {
             thread.join();
         }
-        List<String> lines = finish(cluster, judge, shards);
+        List<String> lines = finish(cluster, judge, workloads, shards);
         if (http.damagesTold() > 0 && !nemesis.counts().containsKey(MachineFaults.FLIP)) {
             violation(Check.ANSWERS, "clients were told of damage, and there was none");
         }
@@ -432,19 +462,23 @@ final class Chaos {
     }
 
     /** Makes each of the last checks, whatever came of the others. Returns lines for the summary. */
-    private List<String> finish(ClusterProcesses cluster, Judge judge, @Nullable ShardChaos shards) {
+    private List<String> finish(
+            ClusterProcesses cluster, Judge judge, Workloads workloads, @Nullable ShardChaos shards) {
         attempt(Check.HISTORIES, () -> {
             keyspace.retireAll();
             judge.judge(0);
         });
-        if (shards == null) {
-            recorder.reversals().forEach(reversal -> violation(Check.HISTORIES, reversal));
-        } else {
+        recorder.reversals().forEach(reversal -> violation(Check.REVISIONS, reversal));
+        workloads.finish();
+        if (!workloads.haveWorked()) {
+            violation(Check.HARNESS, "the run has done too little: " + workloads.summary());
+        }
+        if (shards != null) {
             shards.finish();
         }
         Map<String, String> contents = new TreeMap<>();
         attempt(Check.LOST_WRITES, () -> contents.putAll(compareNodes(cluster, judge)));
-        List<String> lines = new ArrayList<>(List.of(judge.summary()));
+        List<String> lines = new ArrayList<>(List.of(judge.summary(), workloads.summary()));
         attempt(Check.HARNESS, () -> lines.add(background(cluster)));
         if (shards != null) {
             shards.finishArchive(contents);

@@ -116,7 +116,8 @@ final class ChaosClient implements Runnable {
         }
         long lifetime = Payload.lifetimeMillis(operation.value());
         if (lifetime != 0 && outcome != Outcome.Kind.REFUSED) {
-            component.add(Call.expiry(call, TimeUnit.MILLISECONDS.toNanos(lifetime - EARLY_MILLIS_MAX)));
+            long leastMillis = lifetime - EARLY_MILLIS_MAX - chaos.skewMillis();
+            component.add(Call.expiry(call, TimeUnit.MILLISECONDS.toNanos(leastMillis)));
         }
         component.release(call);
         return call;
@@ -139,7 +140,8 @@ final class ChaosClient implements Runnable {
                 switch (kind) {
                     case 0, 1, 2, 3, 4, 5, 6 -> Operation.get(key);
                     case 7, 8 -> Operation.put(key, value);
-                    case 9, 10 -> Operation.put(key, Payload.expiring(1_000 + random.nextInt(3_000), value));
+                    case 9, 10 ->
+                        Operation.put(key, Payload.expiring(chaos.skewMillis() + 1_000 + random.nextInt(3_000), value));
                     case 11, 12 -> {
                         String read = chaos.http().lastRead(key);
                         yield read == null ? Operation.get(key) : Operation.putIfSame(key, read, value);

@@ -34,16 +34,18 @@ import org.junit.jupiter.params.provider.EnumSource;
  * history fails. Revisions never go back, repeated requests get the same answer and change nothing, no answer has
  * damaged data, and damage is repaired within five minutes. In the end all nodes are ready and hold the same data.
  *
+ * <p>A {@link Journal} sends pipelines beside a watch, which must agree with real time.
+ *
  * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes. An operator enables, splits, merges and moves shards
  * and drains nodes, while the balancer runs with waits of seconds. The boundaries lie inside the groups of keys, and
- * revisions must be in order only for each key. Further clients span shards with {@link WriterLists}, which must be
- * serializable, and with {@link Accounts}, which must keep their sum, also in {@link Restores}. Each {@link Workload}
- * has state that a merge must keep. In the end every job has ended, no prepared row stays, and the replicas of each
- * shard are equal. A run goes on until it has split, merged, moved, drained and spanned shards, without faults once its
- * time is over, and fails if it never does. Each third fault is {@linkplain JobAim aimed} at a step of a job. A run of
- * two minutes or more ends with a {@link Sleep}. An archiver runs too, and is also killed. The latest restored moment
- * must have the same strings as the cluster. A gap in the archive is no violation, but the report says how much of the
- * run can be restored.
+ * the revision of a read must be in order only for its keys. Further clients span shards with {@link WriterLists},
+ * which must be serializable, and with {@link Accounts}, which must keep their sum, also in {@link Restores}. Further
+ * workloads have state that a merge must keep. In the end every job has ended, no prepared row stays, and the replicas
+ * of each shard are equal. A run goes on until it has split, merged, moved, drained and spanned shards, without faults
+ * once its time is over, and fails if it never does. Each third fault is {@linkplain JobAim aimed} at a step of a job.
+ * A run of two minutes or more ends with a {@link Sleep}. An archiver runs too, and is also killed. The latest restored
+ * moment must have the same strings as the cluster. A gap in the archive is no violation, but the report says how much
+ * of the run can be restored.
  *
  * <p>After each fault, each set of keys must take a write again. A run fails if no call completes for a minute while
  * the cluster is sound.
@@ -53,9 +55,9 @@ import org.junit.jupiter.params.provider.EnumSource;
  * gets a file {@code stop}.
  *
  * <p>Maven's profile {@code chaos} takes {@code -Dminutes} (10), {@code -Dseed}, {@code -Dnodes} (3), {@code -Dclients}
- * (32), {@code -Dshards} and {@code -Dfaults}, such as {@code kill,kill-all,pause}; a wrong name prints all kinds.
- * {@code -Dvarve.chaos.patience} sets the seconds in which the cluster must recover (300).
- * {@code -Dvarve.chaos.planted} plants bugs in a real cluster, all of which must be found.
+ * (32), {@code -Dshards}, {@code -Dskew} for {@link SkewedClocks}, and {@code -Dfaults}, such as {@code
+ * kill,kill-all,pause}; a wrong name prints all kinds. {@code -Dvarve.chaos.patience} sets the seconds in which the
+ * cluster must recover (300). {@code -Dvarve.chaos.planted} plants bugs in a real cluster, all of which must be found.
  *
  * <p>The test draws {@code target/chaos/seed-N/timeline.html}. Beside it, {@code events.log} lists the faults.
  * A failed run keeps its history, logs and data there, and prints the command that checks the history again.
@@ -93,7 +95,8 @@ class ChaosTest {
         int clients = Integer.getInteger("varve.chaos.clients", shards ? CLIENTS_WITH_SHARDS : CLIENTS);
         String faults = System.getProperty("varve.chaos.faults", "");
         Set<String> kinds = faults.isEmpty() ? Set.of() : Set.of(faults.split(","));
-        Chaos.Plan plan = new Chaos.Plan(names, clients, length, kinds, seed, shards);
+        Chaos.Plan plan =
+                new Chaos.Plan(names, clients, length, kinds, seed, shards, Boolean.getBoolean("varve.chaos.skew"));
         Chaos chaos = new Chaos(new StoreClient(), plan, directory);
         System.out.println(chaos.run());
         System.out.println("timeline: " + directory.resolve("timeline.html"));
@@ -119,7 +122,7 @@ class ChaosTest {
         Files.createDirectories(directory);
         Chaos chaos = new Chaos(
                 new SpoiltClient(bug, new SplittableRandom(1)),
-                new Chaos.Plan(ClusterProcesses.NAMES, CLIENTS, Duration.ofSeconds(90), Set.of(), 1, false),
+                new Chaos.Plan(ClusterProcesses.NAMES, CLIENTS, Duration.ofSeconds(90), Set.of(), 1, false, false),
                 directory);
         System.out.println(bug + " planted: " + chaos.run());
         assertThat(chaos.findings()).isNotEmpty();

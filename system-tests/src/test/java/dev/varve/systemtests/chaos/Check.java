@@ -8,9 +8,14 @@ enum Check {
     HISTORIES,
     /** In the end all nodes and replicas hold the same, and each acknowledged write. */
     LOST_WRITES,
-    /** The accounts keep their sum after each line of a watch, and agree with the answers. No message is missed. */
+    /** A write has a higher revision than each write that was acknowledged before it began. */
+    REVISIONS,
+    /**
+     * A watch reports each command once, in the order of real time. The accounts keep their sum after each line, and
+     * agree with the answers. No message is missed.
+     */
     WATCHES,
-    /** The accounts keep their sum in each restored moment, and the latest moment has all keys. */
+    /** Each restored moment agrees with real time, and keeps the sum of the accounts. The latest has all keys. */
     RESTORED_MOMENTS,
     /** The cluster recovers from each fault, and no node ends by itself. */
     LIVENESS,
@@ -25,7 +30,7 @@ enum Check {
     }
 
     boolean needsShards() {
-        return this == WATCHES || this == RESTORED_MOMENTS;
+        return this == RESTORED_MOMENTS;
     }
 
     @Override

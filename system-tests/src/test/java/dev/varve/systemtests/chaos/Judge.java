@@ -104,7 +104,7 @@ final class Judge implements Runnable {
         }
     }
 
-    /** Each shard counts its own revisions, so only calls that share a key must have theirs in order. */
+    /** A read may have the revision of an idle shard. So it is compared only with calls that share a key with it. */
     private void checkRevisions(List<Call> all) {
         List<Call> answered = all.stream().filter(call -> call.revision() > 0).toList();
         for (Call later : answered) {

@@ -197,9 +197,14 @@ final class MachineFaults {
      *
      * @param clock the file from which it has its time of day, or null; monotonic time stays true
      */
-    static List<String> command(String node, SlowDisks slowDisks, @Nullable Path clock, List<String> command) {
+    static List<String> command(
+            String node, SlowDisks slowDisks, @Nullable SkewedClocks skew, @Nullable Path clock, List<String> command) {
         List<String> whole = new ArrayList<>(List.of("env", slowDisks.variable(node)));
         List<Path> libraries = new ArrayList<>(slowDisks.library());
+        if (skew != null) {
+            libraries.addAll(skew.library());
+            whole.addAll(skew.variables(node));
+        }
         if (clock != null) {
             libraries.addAll(Tools.faketime());
             whole.addAll(List.of(

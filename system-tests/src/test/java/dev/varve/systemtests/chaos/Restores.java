@@ -27,7 +27,8 @@ import java.util.random.RandomGenerator;
 
 /**
  * Restores moments of the {@link Archive}, during the run and in its end. Each is the revision of a transfer or a
- * range, or the one before it, since a torn transfer would show there. For one thread at a time; any thread may count.
+ * range, or the one before it, since a torn transfer would show there. Further moments lie between two writes of the
+ * {@link Journal}, where a wrong order would show. For one thread at a time; any thread may count.
  */
 final class Restores implements Runnable {
 
@@ -41,10 +42,14 @@ final class Restores implements Runnable {
     private static final int LAST_MOMENTS_MIN = 3;
     private static final long LAST_NANOS = TimeUnit.SECONDS.toNanos(90);
 
+    /** Higher revisions are times in microseconds. Lower ones are from before the shards. */
+    private static final long SHARDED_REVISION_MIN = 1L << 50;
+
     private final Chaos chaos;
     private final Path repository;
     private final Path work;
     private final Accounts accounts;
+    private final Journal journal;
     private final long pauseNanos;
     private final RandomGenerator random;
     private final AtomicInteger moments = new AtomicInteger();
@@ -53,11 +58,13 @@ final class Restores implements Runnable {
     /** The strings of a moment, by their keys. */
     private record Restored(long revision, Map<String, String> values) {}
 
-    Restores(Chaos chaos, Path repository, Accounts accounts, Duration length, RandomGenerator random) {
+    Restores(
+            Chaos chaos, Path repository, Accounts accounts, Journal journal, Duration length, RandomGenerator random) {
         this.chaos = chaos;
         this.repository = repository;
         this.work = repository.resolveSibling("restored");
         this.accounts = accounts;
+        this.journal = journal;
         this.pauseNanos = Math.min(PAUSE_NANOS_MAX, length.toNanos() / 2);
         this.random = random;
     }
@@ -70,6 +77,7 @@ final class Restores implements Runnable {
                 chaos.attempt(Check.RESTORED_MOMENTS, () -> {
                     List<Moment.AtRevision> all = candidates();
                     restoreAny(all.subList(all.size() - Math.min(all.size(), RECENT_REVISIONS), all.size()));
+                    restoreClosest();
                 });
                 due = chaos.recorder().nanos() + pauseNanos;
             }
@@ -84,6 +92,7 @@ final class Restores implements Runnable {
     void finish(Map<String, String> last) throws IOException {
         long end = chaos.recorder().nanos() + LAST_NANOS;
         chaos.attempt(Check.RESTORED_MOMENTS, () -> checkLatest(last));
+        restoreClosest();
         List<Moment.AtRevision> all = candidates();
         for (int i = 0;
                 i < LAST_MOMENTS && (i < LAST_MOMENTS_MIN || chaos.recorder().nanos() < end);
@@ -99,6 +108,7 @@ final class Restores implements Runnable {
     private void checkLatest(Map<String, String> last) throws IOException {
         Restored latest = restore(Moment.LATEST, "");
         accounts.checkRestored(latest.revision, latest.values, true);
+        journal.checkRestored(latest.revision, latest.values);
         moments.incrementAndGet();
         Map<String, String> found = Judge.lasting(latest.values);
         if (last.isEmpty()) {
@@ -128,13 +138,24 @@ final class Restores implements Runnable {
         return all;
     }
 
+    /** Restores the moment of the last period at which two writes of the journal are closest. */
+    private void restoreClosest() throws IOException {
+        Moments period = ClusterCatalog.read(open()).periods().getLast();
+        journal.takeClosestMoment(Math.max(period.firstRevision(), SHARDED_REVISION_MIN), period.lastRevision())
+                .ifPresent(revision -> check(new Moment.AtRevision(period.incarnation(), revision)));
+    }
+
     private void restoreAny(List<Moment.AtRevision> some) {
-        if (some.isEmpty()) {
-            return;
+        if (!some.isEmpty()) {
+            check(some.get(random.nextInt(some.size())));
         }
-        Moment.AtRevision moment = some.get(random.nextInt(some.size()));
+    }
+
+    private void check(Moment.AtRevision moment) {
         try {
-            accounts.checkRestored(moment.revision(), restore(moment, Accounts.PREFIX).values, false);
+            Map<String, String> values = restore(moment, Journal.PREFIX).values;
+            accounts.checkRestored(moment.revision(), values, false);
+            journal.checkRestored(moment.revision(), values);
             moments.incrementAndGet();
         } catch (IOException | RuntimeException e) {
             chaos.violation(Check.RESTORED_MOMENTS, "the archive lists " + moment + ", but its restore fails: " + e);

@@ -1,5 +1,13 @@
 package dev.varve.systemtests.chaos;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.client.Changes;
+import dev.varve.client.PositionLostException;
+import dev.varve.client.RefusedException;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.client.Watch;
 import dev.varve.systemtests.RedisConnection;
 import dev.varve.testkit.history.Outcome.Kind;
 import java.io.IOException;
@@ -10,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +34,7 @@ final class Session implements AutoCloseable {
     private final RandomGenerator random;
     private int node;
     private long names;
+    private int database;
     private boolean waitsForEver;
     private @Nullable RedisConnection redis;
 
@@ -55,6 +65,13 @@ final class Session implements AutoCloseable {
         }
     }
 
+    /** Why a watch has ended. */
+    enum WatchEnd {
+        STOPPED,
+        POSITION_LOST,
+        FAILED
+    }
+
     Session(String name, Chaos chaos, List<Node> nodes, RandomGenerator random) {
         this.name = name;
         this.chaos = chaos;
@@ -75,6 +92,11 @@ final class Session implements AutoCloseable {
     /** Lets the replies on all further connections to a Redis port take any time. */
     void waitForEver() {
         waitsForEver = true;
+    }
+
+    /** Selects a database on all further connections to a Redis port. */
+    void select(int number) {
+        database = number;
     }
 
     /** Goes to another node now and then. That ends a {@code WATCH}. */
@@ -134,12 +156,7 @@ final class Session implements AutoCloseable {
     Reply redis(List<List<String>> commands, String miss) {
         int sent = 0;
         try {
-            RedisConnection connection =
-                    redis != null ? redis : new RedisConnection(nodes.get(node).redisPort());
-            redis = connection;
-            if (waitsForEver) {
-                connection.waitForEver();
-            }
+            RedisConnection connection = connection();
             String reply;
             do {
                 reply = connection.call(commands.get(sent++).toArray(String[]::new));
@@ -147,6 +164,81 @@ final class Session implements AutoCloseable {
             return ended(new Reply(reply.equals(miss) ? Kind.MISSED : kind(reply), reply, 0));
         } catch (IOException away) {
             return ended(new Reply(sent < commands.size() ? Kind.REFUSED : Kind.UNKNOWN, away.toString(), 0));
+        }
+    }
+
+    /** Sends commands together, without a transaction. Returns a reply for each. */
+    List<Reply> pipeline(List<List<String>> commands) {
+        List<Reply> replies = new ArrayList<>();
+        Kind unanswered = Kind.REFUSED;
+        try {
+            RedisConnection connection = connection();
+            unanswered = Kind.UNKNOWN;
+            for (List<String> command : commands.subList(0, commands.size() - 1)) {
+                connection.buffer(command.toArray(String[]::new));
+            }
+            connection.send(commands.getLast().toArray(String[]::new));
+            while (replies.size() < commands.size()) {
+                String reply = connection.reply();
+                replies.add(new Reply(kind(reply), reply, 0));
+            }
+        } catch (IOException away) {
+            while (replies.size() < commands.size()) {
+                replies.add(new Reply(unanswered, away.toString(), 0));
+            }
+        }
+        ended(replies.stream().filter(reply -> !reply.isDone()).findFirst().orElse(replies.getLast()));
+        return replies;
+    }
+
+    private RedisConnection connection() throws IOException {
+        if (redis == null) {
+            redis = new RedisConnection(nodes.get(node).redisPort());
+            if (waitsForEver) {
+                redis.waitForEver();
+            }
+            String selected = database == 0 ? "+OK" : redis.call("SELECT", Integer.toString(database));
+            if (kind(selected) != Kind.DONE) {
+                throw new IOException(selected);
+            }
+        }
+        return redis;
+    }
+
+    /**
+     * Follows a prefix through the Java client, which continues on another node by itself.
+     *
+     * @param after null to start now
+     * @param started runs before the first line
+     * @param reader gets each line, and returns whether it wants more
+     */
+    WatchEnd watch(String prefix, @Nullable String after, Runnable started, Predicate<Changes> reader) {
+        List<String> urls = new ArrayList<>(nodes.stream().map(Node::url).toList());
+        urls.addFirst(urls.remove(random.nextInt(urls.size())));
+        boolean hasStarted = false;
+        try (VarveClient client = VarveClient.connect(String.join(",", urls));
+                Watch watch = client.watch(prefix.getBytes(UTF_8), after)) {
+            hasStarted = true;
+            started.run();
+            while (true) {
+                if (!reader.test(Objects.requireNonNull(watch.next()))) {
+                    return WatchEnd.STOPPED;
+                }
+            }
+        } catch (PositionLostException compacted) { // The log is short, and a fetched replica has none.
+            chaos.timeline().note(compacted.toString());
+            return WatchEnd.POSITION_LOST;
+        } catch (VarveException e) {
+            // Only a watch that has started waits for the nodes without a limit.
+            boolean allowed = e instanceof RefusedException refusal
+                    ? chaos.http().tellsOfDamage("\"code\":\"" + refusal.code() + '"')
+                    : !hasStarted || Thread.currentThread().isInterrupted();
+            if (allowed) {
+                chaos.timeline().note("a watch ends: " + e);
+            } else {
+                chaos.violation(Check.ANSWERS, "a watch fails: " + e);
+            }
+            return WatchEnd.FAILED;
         }
     }
 
@@ -160,7 +252,7 @@ final class Session implements AutoCloseable {
         }
     }
 
-    /** Repeats a transaction that only reads until it succeeds. */
+    /** Repeats an idempotent transaction until it succeeds. */
     Reply require(List<List<String>> commands) throws IOException, InterruptedException {
         List<Reply> replies = new ArrayList<>();
         chaos.require(

@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -26,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardChaos implements AutoCloseable {
 
-    private static final long THINKING_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(60);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long LOST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
     private static final int SHORT_WATCH_LINES = 30;
@@ -53,7 +51,7 @@ final class ShardChaos implements AutoCloseable {
 
     private final Chaos chaos;
     private final ClusterProcesses cluster;
-    private final List<Session.Node> nodes;
+    private final Clients clients;
     private final List<String> urls;
     private final SplittableRandom random;
     private final ShardOperator operator;
@@ -63,47 +61,42 @@ final class ShardChaos implements AutoCloseable {
     private final Archive archive;
     private final Restores restores;
     private final List<Mailbox> mailboxes;
-    private final List<Workload> workloads;
+    private final Workloads workloads;
     private final @Nullable Sleep sleep;
     private final List<Thread> watchers = new ArrayList<>();
     private final List<Thread> listeners = new ArrayList<>();
-    private int sessions;
-
-    /** The work of a client. */
-    @FunctionalInterface
-    private interface Work {
-        void run(Session session) throws InterruptedException;
-    }
 
     ShardChaos(
             Chaos chaos,
             ClusterProcesses cluster,
-            Map<String, Integer> redisPorts,
+            Clients clients,
+            Journal journal,
             Path directory,
             Duration length,
             SplittableRandom random)
             throws IOException {
         this.chaos = chaos;
         this.cluster = cluster;
-        this.nodes = cluster.names().stream()
-                .map(node -> new Session.Node(cluster.node(node).url(), Objects.requireNonNull(redisPorts.get(node))))
-                .toList();
-        this.urls = nodes.stream().map(Session.Node::url).toList();
+        this.clients = clients;
+        this.urls = clients.urls();
         this.random = random;
         this.operator = new ShardOperator(chaos, urls, length, random.split());
         this.aim = new JobAim(chaos, operator, new JobLog(directory, cluster.names()));
         this.accounts = new Accounts(chaos, operator);
         this.lists = new WriterLists(chaos, operator);
         this.archive = new Archive(chaos, directory.resolve("backup"), urls, length);
-        this.restores = new Restores(chaos, archive.repository(), accounts, length, random.split());
+        this.restores = new Restores(chaos, archive.repository(), accounts, journal, length, random.split());
         // Each of the first boundaries has one of these two shards on one side.
         this.mailboxes = List.of(new Mailbox(chaos, REGIONS.get(1)), new Mailbox(chaos, REGIONS.get(2)));
-        this.workloads = List.of(
-                mailboxes.getFirst(),
-                mailboxes.getLast(),
-                new Locks(chaos, operator, REGIONS),
-                new LargeHash(chaos, operator, REGIONS.get(1) + "hash", REGIONS.getLast() + "hash"),
-                new Cache(chaos, REGIONS.get(2) + "cache/", urls.getFirst()));
+        this.workloads = new Workloads(
+                chaos,
+                clients,
+                List.of(
+                        mailboxes.getFirst(),
+                        mailboxes.getLast(),
+                        new Locks(chaos, operator, REGIONS),
+                        new LargeHash(chaos, operator, REGIONS.get(1) + "hash", REGIONS.getLast() + "hash"),
+                        new Cache(chaos, REGIONS.get(2) + "cache/", urls.getFirst())));
         this.sleep = length.compareTo(WITH_SLEEP) < 0 ? null : new Sleep(chaos, cluster, operator, directory);
     }
 
@@ -153,16 +146,15 @@ final class ShardChaos implements AutoCloseable {
     void start(List<Thread> threads) throws IOException, InterruptedException {
         threads.add(Thread.ofPlatform().name("archive").start(archive));
         for (int i = 0; i < CLIENTS; i++) {
-            Work call = i % 2 == 0 ? lists::call : accounts::call;
-            threads.add(start(session -> repeat(session, call)));
+            threads.add(clients.repeat(i % 2 == 0 ? lists::call : accounts::call));
         }
-        workloads.forEach(workload -> threads.add(start(session -> repeat(session, workload::step))));
+        workloads.start(threads);
         for (Mailbox mailbox : mailboxes) {
-            listeners.add(start(mailbox::subscribe));
-            listeners.add(start(mailbox::work));
+            listeners.add(clients.start(mailbox::subscribe));
+            listeners.add(clients.start(mailbox::work));
         }
-        watchers.add(start(session -> accounts.watch(session, urls, Integer.MAX_VALUE)));
-        watchers.add(start(session -> accounts.watch(session, urls, SHORT_WATCH_LINES)));
+        watchers.add(clients.start(session -> accounts.watch(session, Integer.MAX_VALUE)));
+        watchers.add(clients.start(session -> accounts.watch(session, SHORT_WATCH_LINES)));
         if (awaitShards("the first backup does not end", archive::hasBackup)) {
             threads.add(Thread.ofPlatform().name("restores").start(restores));
         }
@@ -173,32 +165,6 @@ final class ShardChaos implements AutoCloseable {
         threads.add(Thread.startVirtualThread(operator));
         int splits = random.nextInt(ShardOperator.BOUNDARIES.size() + 1);
         awaitShards("the first splits do not end", () -> operator.doneByHand("split") >= splits);
-    }
-
-    private Thread start(Work work) {
-        Session session = newSession();
-        return Thread.startVirtualThread(() -> {
-            try (session) {
-                work.run(session);
-            } catch (InterruptedException ended) {
-                // A watch has not ended in time, and that is reported.
-            } catch (RuntimeException e) {
-                chaos.violation(
-                        Check.HARNESS, "a client of the shards failed: " + e + " at " + List.of(e.getStackTrace()));
-            }
-        });
-    }
-
-    private Session newSession() {
-        return new Session("w" + sessions++, chaos, nodes, random.split());
-    }
-
-    private void repeat(Session session, Work call) throws InterruptedException {
-        while (!chaos.stopped()) {
-            session.wander();
-            call.run(session);
-            LockSupport.parkNanos(session.random().nextLong(THINKING_NANOS_MAX));
-        }
     }
 
     JobAim aim() {
@@ -263,8 +229,8 @@ final class ShardChaos implements AutoCloseable {
             return "too few splits or moves have ended";
         } else if (operator.merges() == 0) {
             return "no merge has ended";
-        } else if (!workloads.stream().allMatch(Workload::hasWorked)) {
-            return "a client has done nothing: " + workloadSummary();
+        } else if (!workloads.haveWorked()) {
+            return "a client has done nothing: " + workloads.summary();
         } else if (operator.doneByBalancer() == 0 || operator.drains() == 0) {
             return "the balancer has ended no job, or no drain";
         } else if (lists.spanningWrites() < LEAST || lists.spanningReads() < LEAST || accounts.namedReads() == 0) {
@@ -277,7 +243,7 @@ final class ShardChaos implements AutoCloseable {
 
     /** Checks the end of the run, apart from the archive. The threads of {@link #start} must have ended. */
     void finish() {
-        try (Session session = newSession()) {
+        try (Session session = clients.newSession()) {
             chaos.attempt(Check.WATCHES, () -> {
                 accounts.endWatches(session);
                 chaos.require(
@@ -288,7 +254,7 @@ final class ShardChaos implements AutoCloseable {
             chaos.attempt(Check.LIVENESS, this::awaitRest);
             chaos.attempt(Check.LOST_WRITES, () -> accounts.finish(session));
             chaos.attempt(Check.LOST_WRITES, () -> lists.finish(session));
-            workloads.forEach(workload -> chaos.attempt(Check.LOST_WRITES, () -> workload.finish(session)));
+            workloads.finish();
             listeners.forEach(Thread::interrupt);
         }
         chaos.attempt(Check.WATCHES, accounts::compareWatches);
@@ -354,10 +320,6 @@ final class ShardChaos implements AutoCloseable {
                 .formatted(operator.summary(), accounts.spanningTransfers(), accounts.lines(), restores.moments());
     }
 
-    private String workloadSummary() {
-        return workloads.stream().map(Workload::summary).collect(Collectors.joining("; "));
-    }
-
     String summary() {
         Map<String, Long> steps = cluster.names().stream()
                 .flatMap(node -> BALANCER_STEP.matcher(cluster.node(node).log()).results())
@@ -369,7 +331,7 @@ final class ShardChaos implements AutoCloseable {
                 "transfers of leaders and votes that the balancer has begun, by rule: " + steps,
                 lists.summary(),
                 accounts.summary(),
-                workloadSummary(),
+                workloads.summary(),
                 restores.summary() + "; " + archive.summary());
     }
 

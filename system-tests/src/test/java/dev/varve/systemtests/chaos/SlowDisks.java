@@ -2,7 +2,6 @@ package dev.varve.systemtests.chaos;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -30,21 +29,17 @@ final class SlowDisks {
             """;
 
     private final Path directory;
-    private final Path library;
-    private final boolean built;
+    private final List<Path> library;
 
     /** Builds the library in the directory of a run, if this machine can. */
     SlowDisks(Tools tools, Path directory) throws IOException, InterruptedException {
         this.directory = directory;
-        this.library = directory.resolve("slow-fsync.so");
-        Path source = Files.writeString(directory.resolve("slow-fsync.c"), SOURCE);
-        this.built =
-                Tools.onPath("cc") && tools.run("cc", "-shared", "-fPIC", "-o", library.toString(), source.toString());
+        this.library = tools.library("slow-fsync", SOURCE);
     }
 
     /** Returns the library that a node must preload, if it was built. */
     List<Path> library() {
-        return built ? List.of(library) : List.of();
+        return library;
     }
 
     /** Returns the environment variable that the library needs in a node. */

@@ -94,7 +94,7 @@ final class Throughput {
                         ? ""
                         : String.format(
                                 Locale.ROOT,
-                                ", and %.1f commands on lists and accounts",
+                                ", and %.1f commands of workloads",
                                 rate(commands, soundNanos + disturbedNanos)),
                 longestSilenceNanos / 1e9);
     }

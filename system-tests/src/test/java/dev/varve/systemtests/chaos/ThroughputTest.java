@@ -28,8 +28,8 @@ class ThroughputTest {
         throughput.called(SECONDS.toNanos(90));
 
         assertThat(throughput.summary(SECONDS.toNanos(100)))
-                .isEqualTo("1.0 calls a second (4.5 while sound, 0.1 during faults and recoveries), and 0.1 commands on"
-                        + " lists and accounts; longest time without one while sound: 1.0 s");
+                .isEqualTo("1.0 calls a second (4.5 while sound, 0.1 during faults and recoveries), and 0.1 commands of"
+                        + " workloads; longest time without one while sound: 1.0 s");
     }
 
     @Test
@@ -47,7 +47,8 @@ class ThroughputTest {
     @Test
     void aStallFailsTheRun(@TempDir Path directory) throws Exception {
         try (StoreClient http = new StoreClient()) {
-            Chaos chaos = new Chaos(http, new Chaos.Plan(List.of(), 0, Duration.ZERO, Set.of(), 1, false), directory);
+            Chaos chaos =
+                    new Chaos(http, new Chaos.Plan(List.of(), 0, Duration.ZERO, Set.of(), 1, false, false), directory);
             long longAgo = -SECONDS.toNanos(Throughput.STALL_SECONDS);
             chaos.throughput().recovered(longAgo);
 

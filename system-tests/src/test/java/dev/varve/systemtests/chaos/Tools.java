@@ -14,9 +14,11 @@ final class Tools {
             System.getProperty("os.arch").replace("amd64", "x86_64") + "-linux-gnu",
             "faketime/libfaketimeMT.so.1");
 
+    private final Path directory;
     private final Path output;
 
     Tools(Path directory) {
+        this.directory = directory;
         this.output = directory.resolve("tools.log");
     }
 
@@ -28,6 +30,15 @@ final class Tools {
     /** The library that shows a process another time of day, where it is installed. */
     static List<Path> faketime() {
         return Files.isReadable(FAKETIME) ? List.of(FAKETIME) : List.of();
+    }
+
+    /** Compiles a library that nodes can preload. Returns none if this machine cannot. */
+    List<Path> library(String name, String source) throws IOException, InterruptedException {
+        Path library = directory.resolve(name + ".so");
+        Path file = Files.writeString(directory.resolve(name + ".c"), source);
+        return onPath("cc") && run("cc", "-shared", "-fPIC", "-o", library.toString(), file.toString())
+                ? List.of(library)
+                : List.of();
     }
 
     /** Runs a command to its end; true if it succeeded. */

@@ -2,7 +2,7 @@ package dev.varve.systemtests.chaos;
 
 import java.io.IOException;
 
-/** A client with its own keys and checks, whose state a split or merge must carry over. Any thread may count. */
+/** A client with its own keys and checks. Any thread may count. */
 interface Workload {
 
     /** Takes one step. One thread calls this until the run is stopped. */

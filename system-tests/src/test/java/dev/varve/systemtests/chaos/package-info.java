@@ -9,6 +9,9 @@
  * is done with, and gives its calls to the checker of the test kit. The {@link dev.varve.systemtests.chaos.Timeline}
  * holds what is drawn in the end.
  *
+ * <p>Each {@link dev.varve.systemtests.chaos.Workload} has its own keys and checks. It uses both protocols through a
+ * {@link dev.varve.systemtests.chaos.Session}.
+ *
  * <p>{@link dev.varve.systemtests.chaos.ShardChaos} adds an operator of shards, and clients whose commands span them.
  * {@link dev.varve.systemtests.chaos.JobAim} finds the moment for a fault in a job of that operator or the balancer.
  *
