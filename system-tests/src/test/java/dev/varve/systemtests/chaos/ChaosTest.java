@@ -35,6 +35,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * damaged data, and damage is repaired within five minutes. In the end all nodes are ready and hold the same data.
  *
  * <p>A {@link Journal} sends pipelines beside a watch, which must agree with real time.
+ * {@link Vacancies} has {@code WATCH} of missing keys.
  *
  * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes. An operator enables, splits, merges and moves shards
  * and drains nodes, while the balancer runs with waits of seconds. The boundaries lie inside the groups of keys, and
