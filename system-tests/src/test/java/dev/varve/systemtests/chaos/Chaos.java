@@ -316,7 +316,8 @@ final class Chaos {
                                 command(name, arguments)));
                 Clients clients = new Clients(this, cluster, redisPorts, random.split())) {
             Journal journal = new Journal(this, clients);
-            Workloads workloads = new Workloads(this, clients, List.of(new Vacancies(this, clients), journal));
+            Workloads workloads = new Workloads(
+                    this, clients, List.of(new Seats(this, clients), new Vacancies(this, clients), journal));
             try (ShardChaos shards = plan.shards()
                     ? new ShardChaos(this, cluster, clients, journal, directory, plan.length(), random.split())
                     : null) {

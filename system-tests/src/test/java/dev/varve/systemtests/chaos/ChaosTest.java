@@ -34,8 +34,8 @@ import org.junit.jupiter.params.provider.EnumSource;
  * history fails. Revisions never go back, repeated requests get the same answer and change nothing, no answer has
  * damaged data, and damage is repaired within five minutes. In the end all nodes are ready and hold the same data.
  *
- * <p>A {@link Journal} sends pipelines beside a watch, which must agree with real time.
- * {@link Vacancies} has {@code WATCH} of missing keys.
+ * <p>Three {@link Workload}s run beside these clients: scans and counts ({@link Seats}), {@code WATCH} of missing keys
+ * ({@link Vacancies}), and pipelines beside a watch, which must agree with real time ({@link Journal}).
  *
  * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes. An operator enables, splits, merges and moves shards
  * and drains nodes, while the balancer runs with waits of seconds. The boundaries lie inside the groups of keys, and

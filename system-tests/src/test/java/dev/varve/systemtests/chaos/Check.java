@@ -8,6 +8,8 @@ enum Check {
     HISTORIES,
     /** In the end all nodes and replicas hold the same, and each acknowledged write. */
     LOST_WRITES,
+    /** Scans and counts are strictly serializable, also within scripts and transactions. */
+    SCANS,
     /** A transaction fails if its watched key was created, also if that key is missing again. */
     WATCHED_KEYS,
     /** A write has a higher revision than each write that was acknowledged before it began. */

@@ -33,8 +33,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardOperator implements Runnable {
 
-    /** The first splits. All groups of keys, lists and accounts then span shards. */
-    static final List<String> BOUNDARIES = List.of(Keyspace.middle(0), Accounts.balance(4), Keyspace.middle(1));
+    /** The first splits. All groups of keys, lists, accounts and seats then span shards. */
+    static final List<String> BOUNDARIES =
+            List.of(Keyspace.middle(0), Accounts.balance(4), Keyspace.middle(1), Seats.BOUNDARY);
 
     /** Each idle replica costs processor time. So a few splits are spread over the run. */
     private static final int SPLITS_MAX = 6;
