@@ -13,8 +13,12 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
@@ -104,6 +108,32 @@ class ShardedOrderTest {
                         () -> requireNonNull(cluster.host(node).replica(0)).leader() == null);
             }
             writeInTurn(cluster, survivors);
+        }
+    }
+
+    /** Backups take revisions for cluster time. The replica stays empty, since the node that it asks has none. */
+    @Test
+    void theWallClockOfAnEmptyReplicaLiftsNoRevision(@TempDir Path directory) throws Exception {
+        AtomicInteger hoursAhead = new AtomicInteger();
+        InstantSource wall = () -> Instant.now().plus(Duration.ofHours(hoursAhead.get()));
+        Environment system = Environment.system();
+        ShardedCluster cluster = new ShardedCluster(directory, 5, options -> options);
+        cluster.setEnvironments(
+                _ -> new Environment(system.files(), system.ticker(), wall.withZone(ZoneOffset.UTC), system.random()));
+        try (ShardedCluster _ = cluster.startSharded()) {
+            int shard = cluster.shardOf("a");
+            List<String> others = new ArrayList<>(cluster.nodes());
+            others.removeAll(cluster.nodesOf(shard));
+            String node = others.getFirst();
+            writeInTurn(cluster, List.of(node));
+
+            hoursAhead.set(2);
+            cluster.host(node).create(shard, others.getLast(), _ -> {});
+            until(node + " has a replica", () -> cluster.host(node).replica(shard) != null);
+            Thread.sleep(Duration.ofSeconds(1)); // Its clock looks four times meanwhile.
+            writeInTurn(cluster, List.of(node));
+
+            assertThat(lastRevision).isLessThan(cluster.host(node).clusterMicros() + TimeUnit.HOURS.toMicros(1));
         }
     }
 

@@ -2,13 +2,11 @@ package dev.varve.sharding;
 
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
-import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
 /** Connects the {@link RevisionClock} of a node to its replicas and to the other nodes. Thread-safe. */
@@ -47,17 +45,13 @@ final class ClockHost implements RevisionClock.Host {
 
     @Override
     public long clusterMicros() {
-        return highest(ShardReplica::timeMicros);
+        return host.clusterMicros();
     }
 
     @Override
     public long loggedRevision() {
-        return highest(replica -> replica.store().state().log().state().nextRevision() - 1);
-    }
-
-    private long highest(ToLongFunction<ShardReplica> figure) {
         return Stream.concat(Stream.ofNullable(host.replica(0)), host.replicas().stream())
-                .mapToLong(figure)
+                .mapToLong(replica -> replica.store().state().log().state().nextRevision() - 1)
                 .max()
                 .orElse(0);
     }

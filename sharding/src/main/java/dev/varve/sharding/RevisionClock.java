@@ -28,8 +28,8 @@ import org.slf4j.LoggerFactory;
  * report gives a lower bound for all later times, however long it has travelled. The bounds usually pass a revision
  * while its write is replicated. Otherwise an exchange brings the revision to the nodes that lack it.
  *
- * <p>The <em>shared clock</em> jumps to the highest one that a node has heard of, and to the cluster time of its
- * replicas. It runs slightly slow, so that it follows cluster time and not the fastest machine. The own clock is ahead
+ * <p>The <em>shared clock</em> jumps to the highest one that a node has heard of, and to the cluster
+ * time. It runs slightly slow, so that it follows cluster time and not the fastest machine. The own clock is ahead
  * of it by the round trip to a majority, which a write takes anyway. So nobody waits for a distant node.
  *
  * <p>Nobody waits long for a node that has failed, either. The answer to an exchange is a <em>lease</em>, during which
@@ -64,10 +64,10 @@ final class RevisionClock {
         /** Returns the other members of the cluster. */
         List<String> others();
 
-        /** Returns the latest cluster time of this node's replicas. */
+        /** Returns the cluster time, or 0 if it is unknown. An empty replica would only have its node's wall clock. */
         long clusterMicros();
 
-        /** Returns the highest revision in their logs. */
+        /** Returns the highest revision in the logs of this node's replicas. */
         long loggedRevision();
 
         /** Lets another node answer by {@link RevisionClock#asked}. Fails within {@link PeerClock#SILENT_TICKS}. */

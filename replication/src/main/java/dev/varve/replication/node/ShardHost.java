@@ -180,6 +180,12 @@ public final class ShardHost {
         return view != null && view.hasTime();
     }
 
+    /** Returns the cluster time by the root, or 0 until this node {@linkplain #hasTime has that time}. */
+    public long clusterMicros() {
+        RootView view = root;
+        return view != null && view.hasTime() ? view.micros() : 0;
+    }
+
     /** Returns the replica of a shard, or of the root for 0. Returns null if none runs on this node now. */
     public @Nullable ShardReplica replica(int shard) {
         if (shard == 0) {
