@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  * <li>a slow run whose earlier run was dropped because a key expired. A spanning write keeps it until its decision;
- * <li>the lock of a spanning write whose scan has met a deadline, until it is prepared.
+ * <li>the lock of a spanning write whose scan has met a deadline, until it is prepared;
+ *   <li>likewise the lock of a hash with deadlines, after a field has expired under another lock.
  * </ul>
  *
  * <p>Guarded by the sequencer's lock, except for {@link #blocksOthers}.

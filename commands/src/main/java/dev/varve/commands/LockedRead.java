@@ -101,7 +101,7 @@ final class LockedRead implements Operation, Role {
             view.hold(bytes);
             if (!lock.attempt.isRead()) {
                 ranges.forEach(view.prior()::replaces);
-            } else if (!ranges.isEmpty()) {
+            } else if (!ranges.isEmpty() || keys.isEmpty()) { // See LockSet.refreshTimes.
                 view.prior().passTimeOfFields(null);
             }
             return new ShardReply.Locked(
@@ -301,7 +301,8 @@ final class LockedRead implements Operation, Role {
         }
         if (lock != null) {
             lock.earliestLiveMicros = Math.min(lock.earliestLiveMicros, run.prior.earliestLiveMicros);
-            if (pinsTime && lock.earliestLiveMicros != Long.MAX_VALUE) {
+            if ((pinsTime && lock.earliestLiveMicros != Long.MAX_VALUE)
+                    || (run.prior.meetsFields && !lock.attempt.isRead() && leader.losesToFields())) {
                 leader.pinTime(lock, run);
             }
         }

@@ -51,6 +51,9 @@ final class Participant {
     /** A caller that has waited so long for a lock gets a reply, and asks again. So no call takes long. */
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
+    /** For so long after a field has expired under a lock, the locks of hashes with deadlines take the {@link ExpiryPin}. */
+    private static final long PINNING_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private static final ShardReply DONE = new ShardReply.Done(0);
     private static final byte[] NOTHING = {};
 
@@ -70,6 +73,9 @@ final class Participant {
     private @Nullable HeldLock freeze;
 
     private long lastNumber;
+
+    /** When an attempt last failed because a field had expired; null if none has. */
+    private @Nullable Long lostToFieldsNanos;
 
     Participant(ShardLeader leader) {
         this.leader = leader;
@@ -225,6 +231,22 @@ final class Participant {
         }
     }
 
+    /** Like {@link #withLock}, for an attempt that has taken the fields from a deadline on as present. */
+    private void withFields(
+            AttemptId attempt, LockId id, long liveMicros, Consumer<ShardReply> caller, Consumer<HeldLock> action) {
+        if (leader.hasNotExpired(liveMicros)) {
+            withLock(attempt, id, caller, action);
+        } else {
+            lostToFieldsNanos = steps.state().nanos();
+            reply(caller, new ShardReply.Lost());
+        }
+    }
+
+    /** Returns whether a field has lately expired under a lock. The fields of one hash may do so all the time. */
+    boolean losesToFields() {
+        return lostToFieldsNanos != null && steps.state().nanos() - lostToFieldsNanos < PINNING_NANOS;
+    }
+
     void renew(ShardRequest.Renew request, Consumer<ShardReply> caller) {
         HeldLock lock = locks.get(request.attempt());
         if (lock != null && lock.state == State.HELD) {
@@ -243,7 +265,7 @@ final class Participant {
     void confirm(ShardRequest.Confirm request, Consumer<ShardReply> caller) {
         leader.ifStillLeading(
                 caller,
-                () -> withLock(request.attempt(), request.lock(), caller, lock -> {
+                () -> withFields(request.attempt(), request.lock(), request.liveMicros(), caller, lock -> {
                     end(lock);
                     reply(caller, DONE);
                 }));
@@ -262,10 +284,7 @@ final class Participant {
     void prepare(ShardRequest.Prepare request, Consumer<ShardReply> caller) {
         HeldLock known = locks.get(request.attempt());
         if (known == null || !known.isPrepared() || !known.id.equals(request.lock())) {
-            if (known != null) {
-                known.earliestLiveMicros = Math.min(known.earliestLiveMicros, request.liveMicros());
-            }
-            withLock(request.attempt(), request.lock(), caller, lock -> {
+            withFields(request.attempt(), request.lock(), request.liveMicros(), caller, lock -> {
                 lock.retired = request.retired();
                 prepare(lock, request.slice(), caller);
             });

@@ -131,6 +131,9 @@ final class PriorState extends RunMemory {
     /** The same for the fields of hashes in other shards. */
     long foreignLiveMicros = Long.MAX_VALUE;
 
+    /** Whether the run has shown a hash whose fields may have deadlines. */
+    boolean meetsFields;
+
     /** The range that the run has tried to delete although its command does not hold it, or null. */
     @Nullable
     KeyRange wantedRange;
@@ -532,12 +535,13 @@ final class PriorState extends RunMemory {
 
     /** Lets the deadlines up to now pass, if a hash may have an overdue field. Null stands for any hash. */
     void passTimeOfFields(byte @Nullable [] head) {
-        long dueMicros = host.expiry().earliestMicros();
+        long dueMicros = Math.max(1, host.expiry().earliestMicros()); // A new leader reports 0, which is not "never".
         try {
             dueMicros = head == null ? dueMicros : Head.decode(head).fieldsDueMicros();
         } catch (StoreException e) {
             // A run that needs the head learns of the damage.
         }
+        meetsFields |= dueMicros != 0 && dueMicros != Long.MAX_VALUE;
         if (dueMicros != 0 && mayHavePassed(dueMicros)) {
             passTime(nowMicros());
         }

@@ -579,6 +579,11 @@ public final class ShardLeader implements ShardHooks {
         steps.pin().pin(lock.holder, Math.max(loggedMicros, run.prior.nowMicros()));
     }
 
+    /** See {@link Participant#losesToFields}. */
+    boolean losesToFields() {
+        return participant.losesToFields();
+    }
+
     /** Returns whether the log has let no deadline pass from this one on. */
     boolean hasNotExpired(long deadlineMicros) {
         return deadlineMicros > loggedMicros;

@@ -337,7 +337,8 @@ final class SpanningWrite implements Role {
     private void confirm(Attempt now) {
         now.state = State.VOTING;
         pending.waitsFor(WaitObserver.Wait.LOCK);
-        steps.later(() -> now.locks.confirm(now.then(() -> {
+        long liveMicros = now.run().prior.foreignLiveMicros;
+        steps.later(() -> now.locks.confirm(liveMicros, now.then(() -> {
             Run run = now.run();
             if (isValid(run)) {
                 end();

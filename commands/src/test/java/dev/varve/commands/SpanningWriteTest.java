@@ -741,14 +741,91 @@ class SpanningWriteTest {
                 hash.setDeadline(FIELD, null);
             }
             if (found.isEmpty()) {
-                group.clockSkewMicros += 5_000_000;
-                leader(group.id).decide(Command.logTime(Long.MAX_VALUE), WriteSequencer.NO_DEADLINE, _ -> {});
+                passDeadlines(group.id);
             }
             found.add(isPresent);
         });
 
         assertThat(answer.failure).isNull();
         assertThat(found).startsWith(true).endsWith(false);
+    }
+
+    private void passDeadlines(int shard) {
+        cluster.group(shard).clockSkewMicros += 5_000_000;
+        leader(shard).decide(Command.logTime(Long.MAX_VALUE), WriteSequencer.NO_DEADLINE, _ -> {});
+    }
+
+    @Test
+    void aCommandThatWritesNothingShowsNoFieldBesideAWriteThatFollowedItsExpiry() {
+        plantField("q");
+        List<String> found = new ArrayList<>();
+        boolean[] hasExpired = {false};
+
+        Answer answer = run("a", view -> {
+            boolean hasField = fields(view, "q").get(FIELD) != null;
+            if (!hasExpired[0]) {
+                hasExpired[0] = true;
+                passDeadlines(3);
+                leader(2).decide(puts("i").command(Sender.ANONYMOUS), WriteSequencer.NO_DEADLINE, _ -> {});
+            }
+            found.add((hasField ? "field" : "no field") + (view.get(bytes("i")) == null ? "" : ", write"));
+        });
+
+        assertThat(answer.failure).isNull();
+        assertThat(found).endsWith("no field, write");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aReadJudgesFieldsByATimeAtWhichItHeldAllItsLocks(boolean namesKeys) {
+        long deadlineMicros = plantField("b");
+        leader(1).sequencer.expiry().close(); // So it knows of deadlines, but its thread never runs.
+        leader(1).sequencer.expiry().start();
+        LockSet locks =
+                namesKeys ? lock(List.of(bytes("b"), bytes("q")), List.of()) : lock(List.of(), List.of(KeyRange.all()));
+        assertThat(locks.lockedMicros(bytes("b"))).isLessThan(deadlineMicros);
+        cluster.group(1).clockSkewMicros += 5_000_000;
+        List<Integer> asked = new ArrayList<>();
+        cluster.dropped = (shard, request) -> request instanceof ShardRequest.Extend && !asked.add(shard);
+        CompletableFuture<Boolean> refreshed = new CompletableFuture<>();
+
+        locks.refreshTimes(setback -> refreshed.complete(setback == null));
+
+        assertThat(cluster.catalogue.await(refreshed)).isTrue();
+        assertThat(locks.lockedMicros(bytes("b"))).isGreaterThan(deadlineMicros);
+        assertThat(loggedMicros(1)).isGreaterThan(deadlineMicros);
+        assertThat(asked).hasSize(namesKeys ? 1 : 3);
+        locks.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void fieldsThatExpireAllTheTimeDoNotStarveACommandThatCountsThem(boolean writes) {
+        run("q", view -> {
+            HashRows hash = HashRows.of(view.create(bytes("q"), KeyType.HASH), view.times());
+            for (int i = 1; i <= 1000; i++) {
+                byte[] field = {1, (byte) (i >> 8), (byte) i};
+                hash.put(field, bytes("1"));
+                hash.setDeadline(field, new HashRows.Deadline(view.times().clusterMicros() + 1000L * i, 1));
+            }
+        });
+        for (int i = 1; i <= 1000; i++) {
+            cluster.after(
+                    i, () -> leader(3).decide(Command.logTime(Long.MAX_VALUE), WriteSequencer.NO_DEADLINE, _ -> {}));
+        }
+        cluster.replyMillis = _ -> 3;
+        List<Long> counts = new ArrayList<>();
+
+        Answer answer = run("a", view -> {
+            counts.add(fields(view, "q").count());
+            if (writes) {
+                view.put(bytes("a"), bytes("1"), 0);
+            }
+        });
+
+        assertThat(answer.failure).isNull();
+        assertThat(counts).hasSizeLessThan(4);
+        assertThat(counts.getLast()).isGreaterThan(500);
     }
 
     /** Lets a key with a prefix expire in each of the next milliseconds, and a reader meet it. */

@@ -427,6 +427,18 @@ class ShardedReadsTest {
     }
 
     @Test
+    void aScriptReadsFieldsWithDeadlinesUnderTheLocksOfKeysAndOfRanges() throws IOException {
+        redis("a", "HSETEX", "f/hash", "EX", "1000", "FIELDS", "1", "field", "1");
+        String count = "return redis.call('HLEN', 'f/hash') + ";
+        for (String node : cluster.nodes()) {
+            assertThat(redis(node, "EVAL_RO", count + "redis.call('EXISTS', 'z')", "2", "f/hash", "z"))
+                    .isEqualTo(":2");
+            assertThat(redis(node, "EVAL_RO", count + "redis.call('DBSIZE')", "0"))
+                    .isEqualTo(":11");
+        }
+    }
+
+    @Test
     void aUserWithHalfTheRightsSeesHalfTheKeys() throws IOException {
         cluster.call("a", "PUT /v1/users/half", null, "{\"rights\":[{\"read\":\"f/\"},{\"read\":\"z\"}]}");
         String secret = cluster.call("a", "POST /v1/users/half/secrets", null, "")

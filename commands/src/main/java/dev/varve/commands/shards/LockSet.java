@@ -1,6 +1,7 @@
 package dev.varve.commands.shards;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.collections.Head;
 import dev.varve.commands.shards.ShardReply.Locked;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
@@ -112,6 +113,15 @@ public final class LockSet implements AutoCloseable {
 
         Shown(byte[] key) {
             this.key = key;
+        }
+
+        /** Returns whether the key may hold a hash whose fields have deadlines. */
+        boolean mayHaveFields() {
+            Stored known = stored;
+            return known != null
+                    && !known.isCold()
+                    && known.isHead()
+                    && (known.value() == null || Head.decode(known.value()).fieldsDueMicros() != 0);
         }
 
         /** Returns the length of a short value that is not at hand, or -1. */
@@ -574,6 +584,29 @@ public final class LockSet implements AutoCloseable {
         return locked == null ? 0 : locked.timeMicros();
     }
 
+    /**
+     * Renews the {@link Locked#timeMicros} of the shards that may have locked fields with deadlines. A read calls this
+     * when it holds all its locks, since a later lock may show a write that has followed the expiry of such a field.
+     */
+    public void refreshTimes(Consumer<@Nullable Setback> done) {
+        callAll(
+                parts.stream()
+                        .filter(part -> parts.size() > 1 && mayHaveFields(part))
+                        .toList(),
+                part -> new ShardRequest.Extend(attempt, part.held().lock(), List.of()),
+                (part, reply) -> {
+                    if (reply instanceof Locked locked) {
+                        part.locked = locked;
+                    }
+                    return reply instanceof Locked;
+                },
+                done);
+    }
+
+    private synchronized boolean mayHaveFields(Part part) {
+        return !part.ranges.isEmpty() || part.shown.stream().anyMatch(Shown::mayHaveFields);
+    }
+
     /** Returns the lock in the shard of a key that is locked. */
     public Locked lockOf(byte[] key) {
         return Objects.requireNonNull(partWith(key), "a key is not locked").held();
@@ -631,14 +664,23 @@ public final class LockSet implements AutoCloseable {
      * Asks each leader to confirm that its lock is still valid, and closes the set. Then all reads were of one moment.
      */
     public void confirm(Consumer<@Nullable Setback> done) {
-        callAll(parts, part -> new ShardRequest.Confirm(attempt, part.held().lock()), this::isDone, failed -> {
-            if (failed == null) {
-                abandon();
-            } else {
-                close();
-            }
-            done.accept(failed);
-        });
+        confirm(Long.MAX_VALUE, done);
+    }
+
+    /** Like the other method, for a command that has used fields with deadlines; see {@link ShardRequest.Prepare}. */
+    public void confirm(long liveMicros, Consumer<@Nullable Setback> done) {
+        callAll(
+                parts,
+                part -> new ShardRequest.Confirm(attempt, part.held().lock(), liveMicros),
+                this::isDone,
+                failed -> {
+                    if (failed == null) {
+                        abandon();
+                    } else {
+                        close();
+                    }
+                    done.accept(failed);
+                });
     }
 
     /** Asks each shard to write a prepared row; see {@link ShardRequest.Prepare}. */

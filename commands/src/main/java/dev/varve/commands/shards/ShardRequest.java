@@ -117,8 +117,17 @@ public sealed interface ShardRequest {
      */
     record Renew(AttemptId attempt, int idleMillis) implements ShardRequest {}
 
-    /** Asks whether a lock is still valid, after a ReadIndex round, and unlocks. The reply {@code Done} says yes. */
-    record Confirm(AttemptId attempt, LockId lock) implements ShardRequest {}
+    /**
+     * Asks whether a lock is still valid, after a ReadIndex round, and unlocks. The reply {@code Done} says yes.
+     *
+     * @param liveMicros see {@link Prepare}
+     */
+    record Confirm(AttemptId attempt, LockId lock, long liveMicros) implements ShardRequest {
+
+        public Confirm(AttemptId attempt, LockId lock) {
+            this(attempt, lock, Long.MAX_VALUE);
+        }
+    }
 
     /**
      * Ends a lock that is not prepared. The reply is {@code Done}.

@@ -99,7 +99,12 @@ public final class ShardCodec {
                                         .flag(each.isAbsent()));
             case ShardRequest.Renew renew ->
                 attempt(out.u8(RENEW), renew.attempt()).i32(renew.idleMillis());
-            case ShardRequest.Confirm confirm -> lock(attempt(out.u8(CONFIRM), confirm.attempt()), confirm.lock());
+            case ShardRequest.Confirm confirm -> {
+                lock(attempt(out.u8(CONFIRM), confirm.attempt()), confirm.lock());
+                if (confirm.liveMicros() != Long.MAX_VALUE) {
+                    out.i64(confirm.liveMicros());
+                }
+            }
             case ShardRequest.Unlock unlock -> {
                 LockId lock = unlock.lock();
                 attempt(out.u8(UNLOCK), unlock.attempt()).flag(lock != null);
@@ -162,7 +167,7 @@ public final class ShardCodec {
                 new ShardRequest.Check(
                         attempt(in), lock(in), in.list(() -> new UnchangedSince(in.range(), in.i64(), in.flag())));
             case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
-            case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
+            case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in), in.i64Or(Long.MAX_VALUE));
             case UNLOCK -> new ShardRequest.Unlock(attempt(in), in.flag() ? lock(in) : null);
             case PREPARE ->
                 new ShardRequest.Prepare(

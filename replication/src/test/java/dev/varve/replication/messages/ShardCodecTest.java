@@ -144,6 +144,7 @@ class ShardCodecTest {
     void theTimesForFieldsAreOptionalLastFields() {
         ShardRequest.Prepare plain = new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY, 9);
         ShardRequest.Prepare live = new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY, 9, null, 7);
+        ShardRequest confirm = new ShardRequest.Confirm(ATTEMPT, LOCK, 7);
         ShardRequest lock = new ShardRequest.Lock(ATTEMPT, Tenant.ANONYMOUS, List.of(), List.of(), false);
         Descriptor shard = new Descriptor(5, 1, KeyRange.all(), 4, List.of());
         byte[] locked = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7))
@@ -154,6 +155,10 @@ class ShardCodecTest {
         assertThat(ShardCodec.decodeRequest(ShardCodec.encode(live.at(9))))
                 .usingRecursiveComparison()
                 .isEqualTo(live);
+        assertThat(HexFormat.of().formatHex(ShardCodec.encode(confirm)))
+                .isEqualTo(HexFormat.of().formatHex(ShardCodec.encode(new ShardRequest.Confirm(ATTEMPT, LOCK)))
+                        + "0700000000000000");
+        assertThat(ShardCodec.decodeRequest(ShardCodec.encode(confirm))).isEqualTo(confirm);
         assertThat(ShardCodec.decodeReply(locked, lock)).hasFieldOrPropertyWithValue("timeMicros", 7L);
         assertThat(ShardCodec.decodeReply(Arrays.copyOf(locked, locked.length - Long.BYTES), lock))
                 .hasFieldOrPropertyWithValue("timeMicros", 0L);

@@ -33,6 +33,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the task of a read can ask of the shards: the answer of one replica, and locks. Each method waits, and fails
@@ -314,11 +315,16 @@ final class ReplicaReads {
         }
         var _ = reads.tasks.inParallel(questions, question -> snapshots.add(ask(caller, brief, question)));
         if (!reads.has(ShardReads.PlantedBug.CONFIRMS_NO_LOCK)) {
-            try {
-                Tasks.await(done -> locks.confirm(setback -> done.accept(setback == null ? null : setback.failure())));
-            } catch (StoreException e) {
-                throw afterSetback(ServiceException.ofFuture(e), locks);
-            }
+            awaitStep(locks, locks::confirm);
+        }
+    }
+
+    /** Takes a step of some locks, and waits for its end. */
+    static void awaitStep(LockSet locks, Consumer<Consumer<@Nullable Setback>> step) {
+        try {
+            Tasks.await(done -> step.accept(setback -> done.accept(setback == null ? null : setback.failure())));
+        } catch (StoreException e) {
+            throw afterSetback(ServiceException.ofFuture(e), locks);
         }
     }
 

@@ -161,6 +161,7 @@ final class SpanningRead implements ReadRouter.Spanning {
                             ServiceException.Kind.OVERLOADED, "this node lacks memory for the keys"));
                 }
                 try {
+                    ReplicaReads.awaitStep(locks, locks::refreshTimes);
                     List<KeyRange> cut = locks.shards().stream()
                             .flatMap(shard -> ShardReads.clip(ranges, shard.descriptor()).stream())
                             .toList();
