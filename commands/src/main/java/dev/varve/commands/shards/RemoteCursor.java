@@ -4,24 +4,32 @@ import dev.varve.commands.shards.LockSet.Piece;
 import dev.varve.commands.shards.ShardReply.Entries;
 import dev.varve.commands.shards.ShardReply.Item;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import java.util.ArrayDeque;
-import java.util.Collections;
 import java.util.Deque;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Walks keys or rows of other shards, page by page. Pages grow, since most cursors end early. Not thread-safe. */
-final class RemoteCursor implements StoredCursor {
+public final class RemoteCursor implements StoredCursor {
 
-    private static final int FIRST_ITEMS = 16;
-    private static final int ITEMS_MAX = 4096;
-    private static final int GROWTH = 4;
+    /** The pages under the locks of a command. */
+    static final PageSizes LOCKED = new PageSizes(16, 4, 4096);
+
+    /** The numbers of items that a cursor asks for. */
+    public record PageSizes(int first, int growth, int max) {
+
+        /** Returns the size of the page that follows a full one. */
+        int after(int items) {
+            return Math.min(max, growth * items);
+        }
+    }
 
     /** Reads the first items of a range. */
     @FunctionalInterface
@@ -33,8 +41,10 @@ final class RemoteCursor implements StoredCursor {
     private final boolean descending;
     private final Pages pages;
     private final Function<byte[], @Nullable Stored> values;
-    private int itemsMax = FIRST_ITEMS;
-    private Iterator<Item> page = Collections.emptyIterator();
+    private final PageSizes sizes;
+    private final boolean readsAhead;
+    private final Deque<Item> ahead = new ArrayDeque<>();
+    private int itemsMax;
     private @Nullable Item current;
     private boolean pauses;
 
@@ -43,15 +53,44 @@ final class RemoteCursor implements StoredCursor {
      * @param values reads a value that its page lacks
      */
     RemoteCursor(List<Piece> pieces, boolean descending, Pages pages, Function<byte[], @Nullable Stored> values) {
-        this.unread = new ArrayDeque<>(descending ? pieces.reversed() : pieces);
-        this.descending = descending;
-        this.pages = pages;
-        this.values = values;
+        this(pieces, descending, LOCKED, false, pages, values);
     }
 
-    /** Returns the size of the page that follows a full one. */
-    static int grown(int items) {
-        return Math.min(ITEMS_MAX, GROWTH * items);
+    /**
+     * Creates a cursor over a range of one shard.
+     *
+     * @param readsAhead whether {@link #longValueAhead} reports the values that the pages lack
+     */
+    public RemoteCursor(
+            KeyRange range,
+            Order order,
+            PageSizes sizes,
+            boolean readsAhead,
+            BiFunction<KeyRange, Integer, Entries> pages,
+            Function<byte[], @Nullable Stored> values) {
+        this(
+                List.of(new Piece(Descriptor.NO_PARENT, range)),
+                order == Order.DESCENDING,
+                sizes,
+                readsAhead,
+                (piece, itemsMax) -> pages.apply(piece.range(), itemsMax),
+                values);
+    }
+
+    private RemoteCursor(
+            List<Piece> pieces,
+            boolean descending,
+            PageSizes sizes,
+            boolean readsAhead,
+            Pages pages,
+            Function<byte[], @Nullable Stored> values) {
+        this.unread = new ArrayDeque<>(descending ? pieces.reversed() : pieces);
+        this.descending = descending;
+        this.sizes = sizes;
+        this.readsAhead = readsAhead;
+        this.pages = pages;
+        this.values = values;
+        this.itemsMax = sizes.first;
     }
 
     @Override
@@ -67,6 +106,11 @@ final class RemoteCursor implements StoredCursor {
 
     @Override
     public boolean next() {
+        current = peek() == null ? null : ahead.remove();
+        return current != null;
+    }
+
+    private @Nullable Item peek() {
         while (!hasBuffered()) {
             Piece piece = unread.getFirst();
             Entries read = piece.range().isEmpty() ? new Entries(List.of(), false) : pages.read(piece, itemsMax);
@@ -76,19 +120,18 @@ final class RemoteCursor implements StoredCursor {
                 KeyRange rest =
                         descending ? piece.range().before(last) : piece.range().after(last);
                 unread.addFirst(new Piece(piece.shard(), rest));
-                itemsMax = grown(itemsMax);
+                itemsMax = sizes.after(itemsMax);
             }
-            page = read.items().stream()
+            read.items().stream()
                     .filter(item -> pauses || !item.stored().isPause())
-                    .iterator();
+                    .forEach(ahead::add);
         }
-        current = page.hasNext() ? page.next() : null;
-        return current != null;
+        return ahead.peek();
     }
 
     @Override
     public boolean hasBuffered() {
-        return page.hasNext() || unread.isEmpty();
+        return !ahead.isEmpty() || unread.isEmpty();
     }
 
     private Stored stored() {
@@ -131,7 +174,8 @@ final class RemoteCursor implements StoredCursor {
 
     @Override
     public int longValueAhead() {
-        return 0;
+        Item next = readsAhead ? peek() : null;
+        return next == null || next.stored().value() != null ? 0 : next.stored().length();
     }
 
     /** Returns 0, since no one revision stands for several shards. */

@@ -106,7 +106,7 @@ final class ScannedPages {
         byte[] start = Descriptor.start(piece.range());
         int wanted = itemsMax;
         if (before != null && before.more && Arrays.equals(before.range.end(), start)) {
-            wanted = Math.max(itemsMax, RemoteCursor.grown(before.items.size()));
+            wanted = Math.max(itemsMax, RemoteCursor.LOCKED.after(before.items.size()));
             if (Arrays.compareUnsigned(start, highest) > 0) {
                 highest = start;
                 fetchesLeft += 2;

@@ -3,6 +3,9 @@ package dev.varve.service.routing;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.RemoteCursor;
+import dev.varve.commands.shards.ShardReply.Entries;
+import dev.varve.commands.shards.ShardReply.Item;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
@@ -19,9 +22,7 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.format.ClusterLevel;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -45,23 +46,9 @@ final class RemoteSnapshot implements StoredKeys {
     /** A page lacks longer values, since the reader first reserves memory for them: see {@link StoredCursor}. */
     private static final int SHORT_BYTES = 256 << 10;
 
-    /** Pages grow, since most cursors end early. */
-    private static final int FIRST_ENTRIES = 32;
+    private static final RemoteCursor.PageSizes SIZES = new RemoteCursor.PageSizes(32, 8, PAGE_BYTES);
 
-    private static final int GROWTH = 8;
     private static final long PAGE_MILLIS_MAX = 30_000;
-
-    @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    private record Entry(byte[] key, Stored stored) {}
-
-    /** @param more whether further entries may follow the last one */
-    private record Page(List<Entry> entries, boolean more) {
-
-        @Nullable
-        Stored first() {
-            return entries.isEmpty() ? null : entries.getFirst().stored;
-        }
-    }
 
     /** @param lengthMax the page has no longer values, except for heads */
     record Query(boolean ofRows, KeyRange range, Order order, int lengthMax, int entriesMax) {
@@ -137,19 +124,23 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     private @Nullable Stored one(boolean isRow, byte[] key, int lengthMax) {
-        return ask(Query.ofOne(isRow, key, lengthMax)).first();
+        return first(ask(Query.ofOne(isRow, key, lengthMax)));
+    }
+
+    private static @Nullable Stored first(Entries page) {
+        return page.items().isEmpty() ? null : page.items().getFirst().stored();
     }
 
     /** Asks for some keys at once. The result ends before the first key whose question has failed. */
     List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
         Deadline deadline = peers.in(PAGE_MILLIS_MAX);
-        List<CompletableFuture<Page>> pages = keys.stream()
+        List<CompletableFuture<Entries>> pages = keys.stream()
                 .map(key -> send(Query.ofOne(false, key, lengthMax), deadline))
                 .toList();
         List<@Nullable Stored> found = new ArrayList<>();
-        for (CompletableFuture<Page> page : pages) {
+        for (CompletableFuture<Entries> page : pages) {
             try {
-                found.add(page.join().first());
+                found.add(first(page.join()));
             } catch (CompletionException e) {
                 return found;
             }
@@ -159,12 +150,22 @@ final class RemoteSnapshot implements StoredKeys {
 
     @Override
     public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
-        return new Cursor(false, range, order, readAhead ? SHORT_BYTES : -1);
+        return cursor(false, range, order, readAhead ? SHORT_BYTES : -1);
     }
 
     @Override
     public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
-        return new Cursor(true, new KeyRange(from, to), order, ReadCodec.FREE_BYTES);
+        return cursor(true, new KeyRange(from, to), order, ReadCodec.FREE_BYTES);
+    }
+
+    private StoredCursor cursor(boolean ofRows, KeyRange range, Order order, int lengthMax) {
+        return new RemoteCursor(
+                range,
+                order,
+                SIZES,
+                lengthMax == SHORT_BYTES,
+                (rest, entriesMax) -> ask(new Query(ofRows, rest, order, lengthMax, entriesMax)),
+                key -> requireNonNull(one(ofRows, key, Integer.MAX_VALUE), "a key of a snapshot is gone"));
     }
 
     // ---- Messages ----
@@ -174,14 +175,14 @@ final class RemoteSnapshot implements StoredKeys {
         return reads.replicas.sendTo(origin, caller, terms, ShardQuestion.countOf(lease));
     }
 
-    private CompletableFuture<Page> send(Query query, Deadline deadline) {
+    private CompletableFuture<Entries> send(Query query, Deadline deadline) {
         return peers.send(origin.node(), origin.shard(), ReadCodec.PAGE, query.encode(lease), tenant, deadline)
                 .thenApply(body -> ReadCodec.answer(body).result())
-                .thenApply(in -> new Page(in.list(() -> entry(in)), in.flag()));
+                .thenApply(in -> new Entries(in.list(() -> entry(in)), in.flag()));
     }
 
     /** Waits for a page. It asks again while the other node lacks memory, or the user has its share of the calls. */
-    private Page ask(Query query) {
+    private Entries ask(Query query) {
         Deadline deadline = peers.in(PAGE_MILLIS_MAX);
         Backoff backoff = new Backoff(deadline);
         while (true) {
@@ -198,15 +199,15 @@ final class RemoteSnapshot implements StoredKeys {
         }
     }
 
-    private static Entry entry(BodyReader in) {
-        return new Entry(in.longBytes(), ReadCodec.stored(in));
+    private static Item entry(BodyReader in) {
+        return new Item(in.longBytes(), ReadCodec.stored(in));
     }
 
     /** Answers the question for a page, on the node that has the snapshot. May wait for the disk. */
     static void answer(ReplicaRequest request, StoredKeys snapshot, BodyReader in) {
         Query query =
                 new Query(in.flag(), in.range(), in.flag() ? Order.DESCENDING : Order.ASCENDING, in.i32(), in.i32());
-        List<Entry> entries = new ArrayList<>();
+        List<Item> entries = new ArrayList<>();
         long bytes = 0;
         boolean more = false;
         try (StoredCursor cursor = query.ofRows
@@ -217,8 +218,8 @@ final class RemoteSnapshot implements StoredKeys {
             }
             while (!more && cursor.next()) {
                 if (cursor.isPause()) {
-                    entries.add(new Entry(cursor.key(), Stored.PAUSE));
-                    bytes += (long) ENTRY_BYTES + entries.getLast().key.length;
+                    entries.add(new Item(cursor.key(), Stored.PAUSE));
+                    bytes += (long) ENTRY_BYTES + entries.getLast().key().length;
                     more = true;
                     break;
                 }
@@ -229,124 +230,17 @@ final class RemoteSnapshot implements StoredKeys {
                 }
                 byte[] value = withValue ? cursor.value() : null;
                 Stored stored = new Stored(cursor.revision(), cursor.deadlineMicros(), cursor.isHead(), length, value);
-                entries.add(new Entry(cursor.key(), stored));
-                bytes += (long) ENTRY_BYTES + entries.getLast().key.length + (withValue ? length : 0);
+                entries.add(new Item(cursor.key(), stored));
+                bytes += (long) ENTRY_BYTES + entries.getLast().key().length + (withValue ? length : 0);
                 more = entries.size() >= query.entriesMax || bytes >= PAGE_BYTES;
             }
         }
-        Page page = new Page(entries, more);
+        Entries page = new Entries(entries, more);
         request.answer(bytes, out -> write(page, out));
     }
 
-    private static void write(Page page, BodyWriter out) {
-        out.list(page.entries, entry -> ReadCodec.stored(out.longBytes(entry.key), entry.stored));
-        out.flag(page.more);
-    }
-
-    private final class Cursor implements StoredCursor {
-        private final boolean ofRows;
-        private final Order order;
-        private final int lengthMax;
-        private final Deque<Entry> ahead = new ArrayDeque<>();
-
-        /** The range after the fetched entries; null at the end. */
-        private @Nullable KeyRange rest;
-
-        private int entriesMax = FIRST_ENTRIES;
-        private @Nullable Entry current;
-        private boolean pauses;
-
-        Cursor(boolean ofRows, KeyRange range, Order order, int lengthMax) {
-            this.ofRows = ofRows;
-            this.order = order;
-            this.lengthMax = lengthMax;
-            this.rest = range;
-        }
-
-        private @Nullable Entry peek() {
-            for (KeyRange range = rest; ahead.isEmpty() && range != null && !range.isEmpty(); range = rest) {
-                Page page = ask(new Query(ofRows, range, order, lengthMax, entriesMax));
-                page.entries.stream()
-                        .filter(entry -> pauses || !entry.stored.isPause())
-                        .forEach(ahead::add);
-                byte[] last = page.more ? page.entries.getLast().key : null;
-                rest = last == null ? null : order == Order.ASCENDING ? range.after(last) : range.before(last);
-                entriesMax = Math.min(PAGE_BYTES, GROWTH * entriesMax);
-            }
-            return ahead.peek();
-        }
-
-        @Override
-        public StoredCursor pausing() {
-            pauses = true;
-            return this;
-        }
-
-        @Override
-        public boolean isPause() {
-            return stored().isPause();
-        }
-
-        @Override
-        public boolean next() {
-            current = peek() == null ? null : ahead.remove();
-            return current != null;
-        }
-
-        @Override
-        public int longValueAhead() {
-            Entry next = lengthMax == SHORT_BYTES ? peek() : null;
-            return next == null || next.stored.value() != null ? 0 : next.stored.length();
-        }
-
-        @Override
-        public boolean hasBuffered() {
-            return !ahead.isEmpty() || rest == null;
-        }
-
-        private Stored stored() {
-            return requireNonNull(current).stored;
-        }
-
-        @Override
-        public byte[] key() {
-            return requireNonNull(current).key;
-        }
-
-        @Override
-        public byte[] value() {
-            Stored whole = stored().value() != null ? stored() : one(ofRows, key(), Integer.MAX_VALUE);
-            return requireNonNull(
-                    requireNonNull(whole, "a key of a snapshot is gone").value());
-        }
-
-        @Override
-        public boolean isHead() {
-            return stored().isHead();
-        }
-
-        @Override
-        public int valueLength() {
-            return stored().length();
-        }
-
-        @Override
-        public long revision() {
-            return stored().revision();
-        }
-
-        @Override
-        public long deadlineMicros() {
-            return stored().deadlineMicros();
-        }
-
-        /** Returns 0. {@link ShardSnapshot} has the revision that clients see. */
-        @Override
-        public long snapshotRevision() {
-            return 0;
-        }
-
-        @Override
-        public void close() {}
+    private static void write(Entries page, BodyWriter out) {
+        out.list(page.items(), entry -> ReadCodec.stored(out.longBytes(entry.key()), entry.stored()));
+        out.flag(page.more());
     }
 }
