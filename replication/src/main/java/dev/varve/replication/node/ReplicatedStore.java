@@ -213,7 +213,6 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
             sender.start();
             startRole();
             peers.start();
-            snapshots.start();
             repair.start();
             link.start();
         } catch (RuntimeException | Error e) { // A retry needs the store.

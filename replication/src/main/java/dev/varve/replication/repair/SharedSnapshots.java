@@ -1,9 +1,9 @@
 package dev.varve.replication.repair;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Leases;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
@@ -17,13 +17,9 @@ import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.util.HashMap;
-import java.util.Iterator;
-import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,36 +46,22 @@ public final class SharedSnapshots {
 
     private static final int SNAPSHOTS_MAX = 16;
     private static final long LEASE_NANOS = TimeUnit.SECONDS.toNanos(30);
-    private static final long SWEEP_MILLIS = 5_000;
+
+    /** The lease while a read runs. A digest reads a whole store. */
+    private static final long READ_NANOS = TimeUnit.DAYS.toNanos(1);
 
     /** An answer with rows ends after the row that exceeds this size. */
     private static final int ROWS_BYTES = 512 << 10;
 
     private final StateMachine state;
     private final RevisionWaits revisions;
-    private final RaftTransport transport;
     private final Executor blocking;
     private final Ticker ticker;
 
-    @GuardedBy("this")
-    private final Map<Long, Shared> open = new HashMap<>();
-
-    @GuardedBy("this")
-    private long last;
+    /** The revisions that other nodes read. */
+    private final Leases<Long> open;
 
     private volatile boolean closed;
-
-    /** A revision that another node reads. */
-    private static final class Shared {
-        private final long revision;
-        private long usedNanos;
-        private int users;
-
-        Shared(long revision, long nowNanos) {
-            this.revision = revision;
-            this.usedNanos = nowNanos;
-        }
-    }
 
     /** Reads as of a revision. */
     private interface Reading {
@@ -95,9 +77,9 @@ public final class SharedSnapshots {
             Store store, RevisionWaits revisions, RaftTransport transport, Executor blocking, Ticker ticker) {
         this.state = store.state();
         this.revisions = revisions;
-        this.transport = transport;
         this.blocking = blocking;
         this.ticker = ticker;
+        this.open = new Leases<>(state.environment(), transport::schedule, this::expire);
         transport.handle(MessageIds.SNAPSHOT, (from, body, reply) -> open(new BodyReader(body), reply));
         transport.handle(MessageIds.ROWS, (from, body, reply) -> {
             BodyReader in = new BodyReader(body);
@@ -119,11 +101,6 @@ public final class SharedSnapshots {
         });
     }
 
-    /** Starts to release revisions that are no longer used. */
-    public void start() {
-        transport.repeat(() -> closed, SWEEP_MILLIS, this::sweep);
-    }
-
     private void open(BodyReader in, CallHandler.Reply reply) {
         long wanted = in.i64();
         long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(in.i32());
@@ -142,8 +119,7 @@ public final class SharedSnapshots {
                 refuse(reply, "revision " + wanted + " has passed");
                 return;
             }
-            id = ++last;
-            open.put(id, new Shared(revision, ticker.nanos()));
+            id = open.add(revision, ticker.nanos() + LEASE_NANOS);
         }
         revisions.await(revision, ticker.nanos() + timeoutNanos, failure -> {
             if (failure == null) {
@@ -163,41 +139,25 @@ public final class SharedSnapshots {
 
     private void read(long id, CallHandler.Reply reply, Reading reading) {
         try {
-            blocking.execute(() -> using(
-                    id,
-                    shared -> {
-                        try (Account memory = state.environment().allocator().open(Purpose.NODE)) {
-                            reply.answer(reading.read(shared.revision, memory));
-                        } catch (IOException | RuntimeException e) {
-                            logger.debug("cannot read the data that another node requested", e);
-                            refuse(reply, String.valueOf(e.getMessage()));
-                        }
-                    },
-                    () -> refuse(reply, "the revision is no longer kept")));
+            blocking.execute(() -> answer(id, reply, reading));
         } catch (RejectedExecutionException e) {
             refuse(reply, "the node is closing");
         }
     }
 
-    private void using(long id, Consumer<Shared> use, Runnable gone) {
-        Shared shared;
-        synchronized (this) {
-            shared = closed ? null : open.get(id);
-            if (shared != null) {
-                shared.users++;
-            }
-        }
-        if (shared == null) {
-            gone.run();
+    private void answer(long id, CallHandler.Reply reply, Reading reading) {
+        Long revision = closed ? null : open.renew(id, ticker.nanos() + READ_NANOS);
+        if (revision == null) {
+            refuse(reply, "the revision is no longer kept");
             return;
         }
-        try {
-            use.accept(shared);
+        try (Account memory = state.environment().allocator().open(Purpose.NODE)) {
+            reply.answer(reading.read(revision, memory));
+        } catch (IOException | RuntimeException e) {
+            logger.debug("cannot read the data that another node requested", e);
+            refuse(reply, String.valueOf(e.getMessage()));
         } finally {
-            synchronized (this) {
-                shared.users--;
-                shared.usedNanos = ticker.nanos();
-            }
+            var _ = open.renew(id, ticker.nanos() + LEASE_NANOS);
         }
     }
 
@@ -247,23 +207,15 @@ public final class SharedSnapshots {
     }
 
     private void release(long id) {
-        Shared shared;
-        synchronized (this) {
-            shared = open.remove(id);
-        }
-        if (shared != null) {
-            state.releaseSnapshot(shared.revision);
+        Long revision = open.remove(id);
+        if (revision != null) {
+            state.releaseSnapshot(revision);
         }
     }
 
-    private synchronized void sweep() {
-        long now = ticker.nanos();
-        for (Iterator<Shared> each = open.values().iterator(); each.hasNext(); ) {
-            Shared shared = each.next();
-            if (shared.users == 0 && now - shared.usedNanos > LEASE_NANOS) {
-                state.releaseSnapshot(shared.revision);
-                each.remove();
-            }
+    private synchronized void expire(long revision) {
+        if (!closed) {
+            state.releaseSnapshot(revision);
         }
     }
 

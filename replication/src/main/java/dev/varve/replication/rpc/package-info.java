@@ -11,6 +11,7 @@
  *   <li>{@link dev.varve.replication.rpc.Tasks} has the virtual threads that wait for the answers.
  *   <li>{@link dev.varve.replication.rpc.Deadline} ends each wait, and {@link dev.varve.replication.rpc.Backoff} paces
  *       the attempts before it.
+ *   <li>{@link dev.varve.replication.rpc.Leases} keep what a handler has opened for a node that may never come back.
  *   <li>{@code RemoteCall} is one message on its way, and {@code CallPlaces} shares such calls between users.
  * </ol>
  *

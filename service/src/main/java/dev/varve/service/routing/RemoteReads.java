@@ -9,6 +9,7 @@ import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Leases;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
@@ -45,7 +46,7 @@ final class RemoteReads implements ShardHost.Listener {
         this.reads = reads;
         this.access = access;
         this.decoder = decoder;
-        this.lent = new Leases<>(reads, this::end);
+        this.lent = new Leases<>(reads.served.replica().store().state().environment(), reads::later, this::end);
     }
 
     void serve(ShardHost host) {

@@ -20,6 +20,7 @@ import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Leases;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.AccessControl;
 import dev.varve.service.AuditLog;
@@ -70,7 +71,7 @@ public final class ShardReads implements ReadRouter {
     final KeySpreads spreads = new KeySpreads(this);
 
     /** The snapshots that requests have not taken over. A front end may give up a request without notice. */
-    final Leases<ShardSnapshots> unclaimed = new Leases<>(this, ShardSnapshots::close);
+    final Leases<ShardSnapshots> unclaimed;
 
     private final Ticker ticker;
     private final FairBudget memory;
@@ -98,6 +99,8 @@ public final class ShardReads implements ReadRouter {
         this.counter = new KeyCounter(pool, served::nanos);
         this.memory = memory;
         this.ticker = served.replica().store().state().environment().ticker();
+        this.unclaimed =
+                new Leases<>(served.replica().store().state().environment(), this::later, ShardSnapshots::close);
         ShardHost host = served.shards();
         this.tasks =
                 host == null ? new Tasks("reads", pool::goOn) : host.peers().tasks();

@@ -2,6 +2,7 @@ package dev.varve.service.routing;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.rpc.Leases;
 import dev.varve.service.ReadPool;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
