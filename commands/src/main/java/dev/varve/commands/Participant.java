@@ -51,7 +51,7 @@ final class Participant {
     /** A caller that has waited so long for a lock gets a reply, and asks again. So no call takes long. */
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** For so long after a field has expired under a lock, locks of hashes with deadlines take the {@link ExpiryPin}. */
+    /** For so long after a field has expired under a lock, the locks of such hashes take the {@link ExpiryPin}. */
     private static final long PINNING_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final ShardReply DONE = new ShardReply.Done(0);
