@@ -4,6 +4,7 @@ import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.NodeQuotas;
 import dev.varve.commands.quotas.QuotaMeters;
@@ -167,6 +168,11 @@ public final class StoredState implements StateReader {
     @Override
     public long wallMicros() {
         return state.environment().wallMicros();
+    }
+
+    @Override
+    public Times times() {
+        return users.get().times(this::clusterMicros);
     }
 
     @Override

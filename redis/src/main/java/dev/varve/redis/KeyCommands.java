@@ -273,7 +273,7 @@ final class KeyCommands {
         if (deadline == Expiry.LATEST) {
             return Long.MAX_VALUE;
         }
-        long ahead = times.wallMicros() - times.clusterMicros();
+        long ahead = times.offsetMicros();
         return rounded(ahead > 0 && deadline > Long.MAX_VALUE - ahead ? Long.MAX_VALUE : deadline + ahead);
     }
 

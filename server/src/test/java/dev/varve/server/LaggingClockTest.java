@@ -7,6 +7,8 @@ import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -14,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Only the clock of the leader "a" passes the deadlines. What one read has found expired, no later read may show. */
+/** The clocks of the nodes differ, and their answers must not. */
 @Tag("proof")
 @Timeout(120)
 class LaggingClockTest {
@@ -43,6 +45,7 @@ class LaggingClockTest {
         clock(cluster.leader(0)).advance(Duration.ofSeconds(100));
     }
 
+    /** Only the clock of the leader "a" passes the deadlines. */
     @Test
     void aFollowerShowsNoKeyOrFieldThatTheLeaderHasCalledExpired(@TempDir Path directory) throws IOException {
         try (ShardedCluster cluster = new ShardedCluster(directory, 3, options -> options)) {
@@ -70,6 +73,45 @@ class LaggingClockTest {
                             .contains("lasting")
                             .doesNotContain("field");
                 }
+            }
+        }
+    }
+
+    @Test
+    void everyNodeReturnsThePointInTimeThatAClientHasGiven(@TempDir Path directory) throws IOException {
+        Instant now = Instant.now();
+        Map<String, Integer> aheadMillis = Map.of("a", 0, "b", 40, "c", 70);
+        try (ShardedCluster cluster = new ShardedCluster(directory, 3, options -> options)) {
+            cluster.setEnvironments(node -> new Environment(
+                    Environment.system().files(),
+                    clock(node),
+                    InstantSource.fixed(now.plusMillis(aheadMillis.get(node))),
+                    Environment.system().random()));
+            cluster.startAll();
+            try (RedisSocket redis = cluster.redis("b")) {
+                call(redis, "SET key 1 PXAT 4000000000499");
+                call(redis, "HSETEX hash PXAT 4000000000499 FIELDS 1 field 1");
+            }
+            assertPointsInTime(cluster);
+
+            cluster.nodes().forEach(cluster::stop);
+            cluster.startAll();
+            assertPointsInTime(cluster);
+        }
+    }
+
+    private static void assertPointsInTime(ShardedCluster cluster) throws IOException {
+        for (String node : cluster.nodes()) {
+            try (RedisSocket redis = cluster.redis(node)) {
+                assertThat(call(redis, "PEXPIRETIME key")).as(node).isEqualTo(":4000000000499");
+                assertThat(call(redis, "EXPIRETIME key")).as(node).isEqualTo(":4000000000");
+                assertThat(call(redis, "HPEXPIRETIME hash FIELDS 1 field")).isEqualTo("*1 :4000000000499");
+                for (String command : List.of("EVAL", "EVAL_RO")) {
+                    assertThat(redis.call(command, "return redis.call('PEXPIRETIME', KEYS[1])", "1", "key"))
+                            .as(node)
+                            .isEqualTo(":4000000000499");
+                }
+                assertThat(call(redis, "PEXPIREAT key 4000000000499 GT")).isEqualTo(":0");
             }
         }
     }

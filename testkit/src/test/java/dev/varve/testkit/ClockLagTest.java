@@ -206,6 +206,25 @@ class ClockLagTest {
         assertThat(calls).hasValue(0);
     }
 
+    @ParameterizedTest
+    @CsvSource({"900, 0", "-90, 0", "-300, -300", "3600000, 3600000"})
+    void theOffsetOfDeadlinesIgnoresSmallDifferencesAndSurvivesARestart(long stepMillis, long offsetMillis) {
+        try (Store store = open()) {
+            store.put(KEY, KEY);
+            clock.setForward(ofMillis(stepMillis));
+            assertThat(Math.round(offsetMicros(store) / 1000.0)).isEqualTo(offsetMillis);
+        }
+        try (Store store = open()) {
+            assertThat(Math.round(offsetMicros(store) / 1000.0)).isEqualTo(offsetMillis);
+        }
+    }
+
+    private static long offsetMicros(Store store) {
+        return store.state()
+                .clockLag()
+                .offsetMicros(micros(store), store.state().environment().wallMicros());
+    }
+
     @Test
     void aSlowAnswerOfTheLeaderIsIgnored() {
         try (Store store = open()) {

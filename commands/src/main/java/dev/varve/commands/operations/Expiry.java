@@ -17,6 +17,9 @@ public record Expiry(Kind kind, long micros) {
     /** The deadline of every time that does not fit into 64 bits of microseconds, on whatever clock. */
     public static final long LATEST = Long.MAX_VALUE;
 
+    /** Stands for a deadline that has passed, since 0 means none. */
+    private static final long EARLIEST = 1;
+
     /** An export rounds the time that is left. The import must still arrive at the latest deadline. */
     private static final long LATEST_MARGIN_MICROS = 60_000_000;
 
@@ -69,14 +72,16 @@ public record Expiry(Kind kind, long micros) {
             case KEEP -> present;
             case IN -> after(times.clusterMicros(), micros);
             case LATER -> after(present, micros);
-            // The wall clock may differ from cluster time; only the time that is left counts.
-            case AT ->
-                micros == LATEST ? micros : after(times.clusterMicros(), Math.max(0, micros) - times.wallMicros());
+            case AT -> micros == LATEST ? micros : inClusterTime(times);
         };
     }
 
-    /** A deadline that has passed is the earliest one, so that 0 always means none. */
+    private long inClusterTime(Times times) {
+        long now = times.clusterMicros();
+        return micros <= times.wallMicros() ? EARLIEST : after(now, micros - (now + times.offsetMicros()));
+    }
+
     private static long after(long now, long micros) {
-        return Math.max(1, micros > LATEST - LATEST_MARGIN_MICROS - now ? LATEST : now + micros);
+        return Math.max(EARLIEST, micros > LATEST - LATEST_MARGIN_MICROS - now ? LATEST : now + micros);
     }
 }

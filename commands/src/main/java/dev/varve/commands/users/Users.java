@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.commands.functions.Library;
+import dev.varve.commands.operations.Times;
 import dev.varve.commands.quotas.NodeQuotas;
 import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.Quotas;
@@ -11,6 +12,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.UserRows;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.io.Environment;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
@@ -102,6 +104,13 @@ public final class Users {
     /** Returns the cluster time in microseconds since 1970. */
     public long nowMicros() {
         return clusterMicros.getAsLong();
+    }
+
+    /** Returns the time by a clock of the root or of a shard. All stores of a node have the offset of its root. */
+    public Times times(LongSupplier storeMicros) {
+        Times read = Times.read(state.environment(), _ -> storeMicros.getAsLong(), Environment::wallMicros);
+        long offset = state.clockLag().offsetMicros(read.clusterMicros(), read.wallMicros());
+        return new Times(read.clusterMicros(), read.wallMicros(), offset);
     }
 
     /**

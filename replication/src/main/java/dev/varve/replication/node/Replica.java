@@ -84,12 +84,7 @@ public interface Replica {
     }
 
     /** Returns the time of this node by both of its clocks. */
-    default Times times() {
-        return Times.read(
-                this,
-                Replica::timeMicros,
-                replica -> replica.store().state().environment().wallMicros());
-    }
+    Times times();
 
     /** Returns the cluster time of the last write in the last checkpoint, in microseconds since 1970. */
     default long checkpointMicros() {

@@ -9,6 +9,7 @@ import dev.varve.commands.SequencerStats;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.sharing.Tenant;
@@ -98,6 +99,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private final StateFetcher fetcher;
     private final GroupPeers peers;
     private final GroupRequests requests;
+    private final Supplier<Users> rootUsers;
     private final ShardView shardView;
     private final SharedSnapshots snapshots;
     private final ReplicaRepair repair;
@@ -179,6 +181,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
             debts.reported(member, debt);
             catchUps.acknowledged(member, index);
         });
+        this.rootUsers = role.users();
         this.requests = new GroupRequests(
                 store,
                 raft,
@@ -697,6 +700,11 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     @Override
     public StoredCounts counts() {
         return requests.counts();
+    }
+
+    @Override
+    public Times times() {
+        return rootUsers.get().times(this::timeMicros);
     }
 
     @Override

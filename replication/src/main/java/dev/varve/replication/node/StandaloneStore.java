@@ -8,6 +8,7 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.collections.StoredCounts;
+import dev.varve.commands.operations.Times;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.reconfiguration.MemberChange;
@@ -102,6 +103,11 @@ public final class StandaloneStore implements ServedStore, Replica {
     @Override
     public StoredCounts counts() {
         return sequencer.counts();
+    }
+
+    @Override
+    public Times times() {
+        return sequencer.users().times(this::timeMicros);
     }
 
     @Override

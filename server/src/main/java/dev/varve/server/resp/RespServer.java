@@ -147,11 +147,11 @@ final class RespServer extends PortContext {
 
     /** The time on this node, by both clocks. */
     Times now() {
-        return Times.read(this, RespServer::clusterMicros, RespServer::wallMicros);
-    }
-
-    private long clusterMicros() {
-        return awaited() != null ? wallMicros() : keys().clusterMicros();
+        if (awaited() != null) {
+            long micros = wallMicros();
+            return new Times(micros, micros);
+        }
+        return keys().times();
     }
 
     long wallMicros() {

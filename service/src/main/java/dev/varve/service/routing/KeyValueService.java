@@ -7,8 +7,10 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Times;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.users.User;
+import dev.varve.commands.users.Users;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
@@ -369,9 +371,10 @@ public final class KeyValueService {
         });
     }
 
-    /** Returns the cluster time as this node knows it, in microseconds since 1970. */
-    public long clusterMicros() {
-        return served.users().known().nowMicros();
+    /** Returns the time of this node by both of its clocks. */
+    public Times times() {
+        Users users = served.users().known();
+        return users.times(users::nowMicros);
     }
 
     /** Returns how many expired keys this node has deleted since its start. */

@@ -29,6 +29,9 @@ public final class ClockLag {
     /** A slower answer of the leader is ignored, since its delay would count as lag. */
     private static final long ANSWER_NANOS_MAX = TimeUnit.MICROSECONDS.toNanos(ClockFile.TOLERANCE_MICROS) / 2;
 
+    /** Cluster time may be so far ahead of its place without a new offset. Keys then expire so much too early. */
+    private static final long AHEAD_MICROS_MAX = TimeUnit.MILLISECONDS.toMicros(100);
+
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** A leader's cluster time, and the elapsed time of this machine at that moment. */
@@ -95,6 +98,30 @@ public final class ClockLag {
         return wallMicros - lagMicros(wallMicros);
     }
 
+    /**
+     * Returns the offset by which deadlines are converted to and from the wall clock, for a reading of both clocks. It
+     * is the saved lag, usually 0, unless the wall clock has been set since. The measured difference would vary with
+     * each node and each start, so a client would not get back the time that it has given.
+     */
+    public long offsetMicros(long clusterMicros, long wallMicros) {
+        Observed from = observed;
+        long saved = savedMicros;
+        long measured = wallMicros - clusterMicros;
+        // The time of a follower is old if its last entry came late.
+        return isNear(measured, saved) || (from != null && isNear(wallMicros - leaderMicros(from), saved))
+                ? saved
+                : measured;
+    }
+
+    private static boolean isNear(long measuredMicros, long savedMicros) {
+        long change = measuredMicros - savedMicros;
+        return change >= -AHEAD_MICROS_MAX && change <= ClockFile.TOLERANCE_MICROS;
+    }
+
+    private long leaderMicros(Observed from) {
+        return from.micros + TimeUnit.NANOSECONDS.toMicros(environment.ticker().elapsedNanos() - from.elapsedNanos);
+    }
+
     /** Returns the lag in microseconds. */
     long micros() {
         return level.getAsInt() < ClusterLevel.USERS ? 0 : lagMicros(environment.wallMicros());
@@ -106,8 +133,7 @@ public final class ClockLag {
         if (from == null) {
             return savedMicros;
         }
-        long now =
-                from.micros + TimeUnit.NANOSECONDS.toMicros(environment.ticker().elapsedNanos() - from.elapsedNanos);
+        long now = leaderMicros(from);
         // No jump follows such a clock anyway. As a lag, it would hide the time in which the clock is corrected.
         return ClusterTime.isWrong(now, wallMicros - savedMicros) ? savedMicros : ClockFile.lagMicros(wallMicros - now);
     }

@@ -4,6 +4,7 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.TimeJumps;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.ClusterClock;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
@@ -108,6 +109,8 @@ public final class ClusterTime {
 
     /** Jumps without measuring the lag of the wall clock from then on. */
     static long jumpTo(StateMachine state, long wallMicros) {
+        Ticker ticker = state.environment().ticker();
+        long beginNanos = ticker.elapsedNanos();
         long before = jumpedMicros(state);
         long now = state.log().clock().micros();
         boolean wrong = isWrong(now, wallMicros);
@@ -118,7 +121,8 @@ public final class ClusterTime {
                             + " again. If it is right, keys and secrets with a deadline stay valid for that much longer",
                     TimeUnit.MICROSECONDS.toDays(wallMicros - now));
         }
-        return state.log().clock().jump(before, wrong ? now : wallMicros);
+        long readMicros = TimeUnit.NANOSECONDS.toMicros(ticker.elapsedNanos() - beginNanos); // Or it would stay as lag.
+        return state.log().clock().jump(before, wrong ? now : wallMicros + readMicros);
     }
 
     /**
