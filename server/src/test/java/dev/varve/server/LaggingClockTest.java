@@ -1,10 +1,13 @@
 package dev.varve.server;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -75,6 +78,51 @@ class LaggingClockTest {
                 }
             }
         }
+    }
+
+    /** The long strings fill the sockets, so the server reaches the hash only after its deadline. */
+    @Test
+    void anExportHasTheFieldsOfItsMomentHoweverLongItTakes(@TempDir Path directory) throws IOException {
+        try (ShardedCluster cluster = new ShardedCluster(directory, 1, options -> options)) {
+            cluster.setEnvironments(this::environment);
+            cluster.startAll();
+            try (RedisSocket redis = cluster.redis("a")) {
+                for (int i = 0; i < 100; i++) {
+                    redis.call("SET", "a" + i, "x".repeat(200_000));
+                }
+                call(redis, "HSETEX hash EX 100 FIELDS 1 field 1");
+                call(redis, "HSET hash lasting 1");
+                URI export = URI.create("http://127.0.0.1:" + cluster.http("a").getPort() + "/v1/keys?items=true");
+                try (InputStream body = export.toURL().openStream()) {
+                    body.readNBytes(1000);
+                    clock("a").advance(Duration.ofSeconds(100));
+                    assertThat(call(redis, "HLEN hash")).isEqualTo(":1");
+                    assertThat(new String(body.readAllBytes(), UTF_8).replace("x", ""))
+                            .contains("lasting", "field");
+                }
+            }
+        }
+    }
+
+    @Test
+    void anExportOfShardsShowsNoFieldThatHasExpiredAtItsMoment(@TempDir Path directory) throws IOException {
+        try (ShardedCluster cluster = ShardedCluster.start(directory, 4, "m");
+                RedisSocket redis = cluster.redis("a")) {
+            call(redis, "HSETEX hash EX 1000 FIELDS 1 lasting 1");
+            call(redis, "HSETEX hash PX 1 FIELDS 1 field 1");
+            while (!call(redis, "HLEN hash").equals(":1")) {
+                Thread.onSpinWait();
+            }
+            assertExportLacksField(cluster, cluster.without(cluster.shardOf("hash")));
+            assertExportLacksField(cluster, cluster.leader(cluster.shardOf("hash")));
+        }
+    }
+
+    private static void assertExportLacksField(ShardedCluster cluster, String node) throws IOException {
+        assertThat(cluster.call(node, "GET /v1/keys?items=true", null, "").text())
+                .as(node)
+                .contains("lasting")
+                .doesNotContain("field");
     }
 
     @Test

@@ -7,6 +7,7 @@ import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.Rows;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.protocol.LongValue;
 import dev.varve.redis.PartReader;
@@ -23,6 +24,7 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
@@ -143,13 +145,39 @@ public final class RangeEntries implements AutoCloseable {
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
-            parts = PartReader.of(
-                    key(), HashRows.visible(KeyRows.reading(keys(), key(), head()), reading.replica::times));
+            parts = PartReader.of(key(), visibleRows());
             part = -1;
             return Step.NOTHING; // The first item may need memory.
         } catch (RuntimeException e) {
             throw ServiceException.ofRead(e);
         }
+    }
+
+    private Rows visibleRows() {
+        Rows rows = KeyRows.reading(keys(), key(), head());
+        if (!HashRows.hasDeadlines(rows.type(), rows.fields())) {
+            return rows;
+        }
+        long passedMicros = passedMicros();
+        return HashRows.visible(rows, reading.replica::times, micros -> micros <= passedMicros);
+    }
+
+    /** Returns the time up to which the fields of the present hash have expired. The log decides, as for keys. */
+    private long passedMicros() {
+        if (shards == null) {
+            return reading.isStale()
+                    ? reading.latestMicros()
+                    : reading.replica
+                            .overdue()
+                            .passedMicros(requireNonNull(snapshot).revision());
+        }
+        ShardSnapshot shard = shards.snapshots().with(key());
+        if (reading.isStale() || reading.replica.level() < ClusterLevel.VERSION_0_7) {
+            return shard.timeMicros(reads.nanos());
+        }
+        return shard.keys() instanceof RemoteSnapshot remote
+                ? remote.passedMicros(reading.caller)
+                : requireNonNull(shard.local()).passedMicros();
     }
 
     private Step nextKey() {

@@ -69,6 +69,7 @@ final class ReadCodec {
     static final int SNAPSHOT_COUNT = 12;
     static final int UNCHANGED_FROM_NOW = 13;
     static final int ARE_UNCHANGED = 14;
+    static final int SNAPSHOT_TIME = 15;
 
     // ---- The kinds of answers ----
 

@@ -153,6 +153,11 @@ final class RemoteReads implements ShardHost.Listener {
         return requireNonNull(renew(lease, replica).snapshot.count(), "the snapshot has no count");
     }
 
+    /** Returns the time up to which deadlines have passed in a snapshot that was lent. May read the disk. */
+    long timeOf(long lease, Replica replica) {
+        return requireNonNull(renew(lease, replica).snapshot.local()).passedMicros();
+    }
+
     private CompletableFuture<byte[]> page(ShardReplica replica, BodyReader in) {
         Lent found = renew(in.i64(), replica);
         ReplicaRequest request = new ReplicaRequest(reads, replica, found.tenant, Integer.MAX_VALUE);

@@ -2,6 +2,7 @@ package dev.varve.service.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RemoteCursor;
 import dev.varve.commands.shards.ShardReply.Entries;
@@ -70,6 +71,9 @@ final class RemoteSnapshot implements StoredKeys {
     private final ShardQuestion.Origin origin;
     private final long lease;
     private volatile boolean released;
+
+    /** Negative until the other node has told it. */
+    private volatile long passedMicros = -1;
 
     private RemoteSnapshot(ShardReads reads, Tenant tenant, ShardQuestion.Origin origin, long lease) {
         this.reads = reads;
@@ -173,6 +177,23 @@ final class RemoteSnapshot implements StoredKeys {
     /** Asks for the number of keys, if the snapshot was opened to count them. */
     CompletableFuture<KeyCount> count(Caller caller, ReadTerms terms) {
         return reads.replicas.sendTo(origin, caller, terms, ShardQuestion.countOf(lease));
+    }
+
+    /** Returns the time up to which deadlines have passed. The first call waits for the other node. Needs level 10. */
+    long passedMicros(Caller caller) {
+        if (passedMicros < 0) {
+            Deadline deadline = peers.in(PAGE_MILLIS_MAX);
+            ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, deadline.nanos());
+            CompletableFuture<Long> time = reads.replicas.sendTo(origin, caller, terms, ShardQuestion.timeOf(lease));
+            if (!deadline.await(time)) {
+                throw new ServiceException(
+                        ServiceException.Kind.SNAPSHOT_EXPIRED, "node '" + origin.node() + "' does not answer");
+            } else if (time.isCompletedExceptionally()) {
+                throw ServiceException.ofFuture(time.exceptionNow());
+            }
+            passedMicros = time.resultNow();
+        }
+        return passedMicros;
     }
 
     private CompletableFuture<Entries> send(Query query, Deadline deadline) {

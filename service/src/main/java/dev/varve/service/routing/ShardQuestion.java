@@ -94,6 +94,19 @@ record ShardQuestion<A>(
                 (reading, done) -> reading.when(reading.reads.others().countOf(lease, reading.replica), done));
     }
 
+    /** Asks the node that has lent a snapshot for {@link ShardSnapshot.Local#passedMicros}. */
+    static ShardQuestion<Long> timeOf(long lease) {
+        return new ShardQuestion<>(
+                KeyRange.all(),
+                out -> out.u8(ReadCodec.SNAPSHOT_TIME).i64(lease),
+                (reading, done) -> reading.pool.run(reading.caller.tenant(), reading, () -> {
+                    long micros = reading.reads.others().timeOf(lease, reading.replica);
+                    return () -> done.accept(micros);
+                }),
+                (micros, out) -> out.i64(micros),
+                (in, _) -> in.i64());
+    }
+
     private static ShardQuestion<KeyCount> counting(
             KeyRange hull, Consumer<BodyWriter> arguments, BiConsumer<RoutedReading, Consumer<KeyCount>> handler) {
         return new ShardQuestion<>(
@@ -208,6 +221,7 @@ record ShardQuestion<A>(
             case ReadCodec.COUNTED_SNAPSHOT ->
                 snapshot(reads, tenant, in.list(in::range), Use.COUNT, in.i64(), in.i64());
             case ReadCodec.SNAPSHOT_COUNT -> countOf(in.i64());
+            case ReadCodec.SNAPSHOT_TIME -> timeOf(in.i64());
             case ReadCodec.RAISE -> raise(in.list(in::range), in.i64());
             case ReadCodec.COUNT -> estimate(in.list(in::range));
             case ReadCodec.SPREAD -> spread(in.list(in::range));

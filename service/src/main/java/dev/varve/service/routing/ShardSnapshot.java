@@ -50,6 +50,11 @@ record ShardSnapshot(
         Local(Replica replica, Snapshot snapshot) {
             this(replica, snapshot, StoredKeys.of(snapshot));
         }
+
+        /** Returns the time up to which deadlines have passed. May read the disk. */
+        long passedMicros() {
+            return replica.overdue().passedMicros(snapshot.revision());
+        }
     }
 
     /** Returns the time of the shard, by which its keys expire. */

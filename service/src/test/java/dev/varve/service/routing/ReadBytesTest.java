@@ -151,6 +151,7 @@ class ReadBytesTest {
                 "counted snapshot",
                 ShardQuestion.snapshot(reads, Tenant.SYSTEM, RANGES, ShardSnapshot.Use.COUNT, 1, 2));
         both("count of a snapshot", ShardQuestion.countOf(7), new KeyCount(1, 2));
+        both("time of a snapshot", ShardQuestion.timeOf(7), 3L);
         SpaceUsage.Child child = new SpaceUsage.Child(ShownKey.of(bytes("n")), true, 4, 5, false);
         both(
                 "space",
