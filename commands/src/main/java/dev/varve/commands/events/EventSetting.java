@@ -85,12 +85,25 @@ public final class EventSetting {
     /**
      * Returns the answer of {@code CONFIG GET}. The basic events are all of class {@code x}, but only a part of {@code
      * g}.
-     *
-     * @param mayChange whether the client may change the setting. Spring Session needs only the basic events, but it
-     *     does not start unless it finds {@code g} or may set it
      */
-    public String shown(boolean mayChange) {
-        return !mayChange && isBasic() ? BASIC_LETTERS : listsEvents ? text().replace("m", "") : "xKE";
+    public String shown() {
+        return listsEvents ? text().replace("m", "") : "xKE";
+    }
+
+    /**
+     * Returns what a client of 0.6.0 is told below level 10 if it may not change the setting. Spring Session does not
+     * start unless it finds {@code g} or may set it.
+     */
+    public String shownWithoutRight() {
+        return isBasic() ? BASIC_LETTERS : shown();
+    }
+
+    /**
+     * Returns whether a change to another value turns {@code g} on, takes no event away, and stays within {@code
+     * gxKE}. Any user who may write can make it, as Spring Session does at its start.
+     */
+    public boolean isCompletedBy(EventSetting other) {
+        return other.isBasic() && other.has('g') && letters.chars().allMatch(letter -> other.has((char) letter));
     }
 
     /** Returns whether a change to another value would turn no event on or off, apart from the basic ones. */

@@ -6,6 +6,7 @@ import dev.varve.commands.CommandRights;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.UserRows;
+import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserDecision;
@@ -104,7 +105,7 @@ public final class UserWriter {
             UserTable table = users.table();
             String trouble = users.trouble(table);
             StoreException refusal = trouble == null
-                    ? CommandRights.administration(users.find(sender.user(), sender.secretId()))
+                    ? refusal(users.find(sender.user(), sender.secretId()))
                     : new StoreException(StoreException.Kind.BLOCKED, trouble + "; nothing was changed");
             UserDecision made = UserDecision.of(change, table, users.nowMicros());
             decision = made;
@@ -119,6 +120,14 @@ public final class UserWriter {
                         : Set.of(change.name());
                 sequencer.accept(Command.changeUsers(new UserRows(names, made::addTo), checked), this::ended);
             }
+        }
+
+        private @Nullable StoreException refusal(@Nullable User user) {
+            boolean needsOnlyWrite = change instanceof UserChange.OfEvents events
+                    && users.reportedEvents().isCompletedBy(events.setting());
+            return needsOnlyWrite && user != null && user.has(Right.Kind.WRITE)
+                    ? null
+                    : CommandRights.administration(user);
         }
 
         private void ended(Outcome outcome) {

@@ -64,7 +64,7 @@ final class Configuration {
             int connectionsMax,
             Scripts scripts,
             SlowLog slow,
-            Supplier<EventSetting> events,
+            Supplier<KeyEventsAdmin> events,
             Supplier<Tracking> tracking) {
         settings.put("appendonly", new Setting(_ -> "yes", wanted -> {
             throw unchangeable("appendonly"); // Also "yes".
@@ -77,7 +77,7 @@ final class Configuration {
         fixed("maxmemory-policy", "noeviction");
         fixed("save", "");
         fixed("timeout", "0");
-        settings.put(EVENTS, new Setting(caller -> events.get().shown(caller.has(Permission.ADMIN)), _ -> () -> {}));
+        settings.put(EVENTS, new Setting(caller -> events.get().shown(caller), _ -> () -> {}));
         number("lua-time-limit", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         number("busy-reply-threshold", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         number(
@@ -144,7 +144,7 @@ final class Configuration {
             @Override
             void begin(ReadTerms terms) {
                 Caller caller = connection.login().caller();
-                caller.require(Permission.ADMIN);
+                requireRight(connection, arguments);
                 Executor suspended = connection.suspend(Refusals.outcomeUnknown());
                 KeyEventsAdmin admin = connection.server().admin().keyEvents();
                 admin.change(
@@ -163,9 +163,19 @@ final class Configuration {
         }.start(Consistency.LINEARIZABLE);
     }
 
+    private static void requireRight(RespConnection connection, Arguments arguments) {
+        Caller caller = connection.login().caller();
+        EventSetting only = arguments.size() == 4 && arguments.shown(2).equalsIgnoreCase(EVENTS)
+                ? EventSetting.parse(arguments.kept(3))
+                : null;
+        if (only == null || !connection.server().admin().keyEvents().needsOnlyWrite(caller, only)) {
+            caller.require(Permission.ADMIN);
+        }
+    }
+
     /** Checks the right for {@code CONFIG SET}, and returns its last value for keyspace events, or null. */
     private static @Nullable EventSetting wantedEvents(RespConnection connection, Arguments arguments) {
-        connection.login().caller().require(Permission.ADMIN);
+        requireRight(connection, arguments);
         EventSetting wanted = null;
         for (int i = 2; i + 1 < arguments.size(); i += 2) {
             if (arguments.shown(i).equalsIgnoreCase(EVENTS)) {

@@ -90,7 +90,7 @@ final class RespServer extends PortContext {
                 connectionsMax,
                 scripts,
                 slowLog(),
-                () -> admin().keyEvents().known(),
+                () -> admin().keyEvents(),
                 () -> services().waits().tracking());
         this.nodeCounts = new NodeCounts(loops.metrics(), loops.network().now());
         this.runId = runId(wallClock.instant(), loops.network().now());

@@ -111,12 +111,25 @@ class KeyEventsTest extends WaitingFixture {
     }
 
     @Test
-    void onlyAUserWhoCannotTurnTheGenericEventsOnIsToldThatTheyAreOn() throws Exception {
+    void allUsersSeeTheTrueSettingAndAWriterMayOnlyAddTheGenericEvents() throws Exception {
         call(other, SET);
-        assertThat(call(other, GET)).endsWith(" xKE");
-        assertThat(call(connectAs("sessions", "{'write':'spring:'}"), GET)).endsWith(" gxKE");
-        call(other, SET + "Egx");
-        assertThat(call(other, GET)).endsWith(" gxE");
+        RedisSocket writer = connectAs("sessions", "{'write':'spring:'}");
+        RedisSocket reader = connectAs("viewer", "{'read':'spring:'}");
+        assertThat(List.of(call(other, GET), call(writer, GET), call(reader, GET)))
+                .allMatch(reply -> reply.endsWith(" xKE"));
+
+        assertThat(call(reader, SET + "xKEg")).startsWith("-NOPERM");
+        for (String refused : List.of("KEA", "xKE", "?", "xKEg lua-time-limit 1")) {
+            assertThat(call(writer, SET + refused)).as(refused).startsWith("-NOPERM");
+        }
+        assertThat(call(writer, SET + "xKEg")).isEqualTo("+OK"); // Spring Session sends this.
+        assertThat(call(writer, SET + "xKEg")).isEqualTo("+OK");
+        assertThat(call(reader, GET)).endsWith(" gxKE");
+        assertThat(call(writer, SET + "Eg")).startsWith("-NOPERM");
+
+        call(other, SET + "El");
+        assertThat(call(writer, SET + "xKEg")).startsWith("-NOPERM");
+        assertThat(call(writer, GET)).endsWith(" lE");
     }
 
     @Test

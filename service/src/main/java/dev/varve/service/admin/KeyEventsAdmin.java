@@ -9,6 +9,7 @@ import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -28,14 +29,35 @@ public final class KeyEventsAdmin {
         return served.users().known().reportedEvents();
     }
 
+    /** Returns the answer of {@code CONFIG GET}. */
+    public String shown(Caller caller) {
+        return writersMayComplete() || caller.has(Permission.ADMIN) ? known().shown() : known().shownWithoutRight();
+    }
+
+    /** Returns whether a caller may set a value without the right {@code admin}. The leader checks that again. */
+    public boolean needsOnlyWrite(Caller caller, EventSetting wanted) {
+        return writersMayComplete() && caller.has(Permission.WRITE) && known().isCompletedBy(wanted);
+    }
+
+    /** A leader of 0.6.0 would refuse that. */
+    private boolean writersMayComplete() {
+        return served.replica().level() >= ClusterLevel.VERSION_0_7;
+    }
+
     /**
-     * Changes the setting, on whatever node leads. The caller needs the right {@code admin}. Never blocks.
+     * Changes the setting, on whatever node leads. The caller needs the right {@code admin}, unless it {@link
+     * #needsOnlyWrite}. Never blocks.
      *
      * @param callback receives null when this node knows the new setting, or the failure; on any thread
      */
     public void change(
             Caller caller, EventSetting wanted, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
-        caller.require(Permission.ADMIN);
+        if (!needsOnlyWrite(caller, wanted)) {
+            caller.require(Permission.ADMIN);
+        } else if (!caller.has(Permission.ADMIN) && known().equals(wanted)) {
+            callback.accept(null); // So such users make only a few changes in all.
+            return;
+        }
         served.users().change(new UserChange.OfEvents(wanted), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
             audit.done(caller, "keyspace-events", wanted.text(), outcome.isSaved() ? null : failure);
