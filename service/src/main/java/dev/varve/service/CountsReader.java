@@ -16,10 +16,13 @@ public interface CountsReader extends ReadRequest {
      */
     boolean needsNew();
 
-    /** Returns whether a stale read stays stale across shards, so that it needs no leader. */
+    /** Returns whether a stale read stays stale across shards, as far as it needs no locks. */
     default boolean mayLag() {
         return false;
     }
+
+    /** Notes that a count is the last known one. Called before {@link #counts}, on any thread. */
+    default void getsOldCount() {}
 
     /** Receives one count for each element of {@link #ranges}, on the thread of the request. */
     void counts(List<KeyCount> counts);

@@ -24,8 +24,11 @@ final class KeyspaceInfo extends PendingRead implements CountsReader {
 
     private static final int REPLY_BYTES = 2 << 10;
 
+    private static final String OUTDATED = "varve_keyspace_outdated:1\r\n";
+
     private final boolean needsNew;
     private final Function<String, Consumer<RespWriter>> reply;
+    private volatile boolean isOutdated;
 
     private KeyspaceInfo(
             RespConnection connection,
@@ -62,8 +65,9 @@ final class KeyspaceInfo extends PendingRead implements CountsReader {
         KeyValueService keys = connection.server().keys();
         Caller caller = connection.login().caller();
         return lines(ranges(connection).stream()
-                .map(ranges -> keys.lastCount(caller, ranges))
-                .toList());
+                        .map(ranges -> keys.lastCount(caller, ranges))
+                        .toList())
+                + OUTDATED;
     }
 
     private static List<List<KeyRange>> ranges(RespConnection connection) {
@@ -112,10 +116,15 @@ final class KeyspaceInfo extends PendingRead implements CountsReader {
     }
 
     @Override
+    public void getsOldCount() {
+        isOutdated = true;
+    }
+
+    @Override
     public void counts(List<KeyCount> counts) {
         Consumer<RespWriter> made;
         try {
-            made = reply.apply(lines(counts));
+            made = reply.apply(lines(counts) + (isOutdated ? OUTDATED : ""));
         } catch (ServiceException e) { // Such as a secret that has expired meanwhile.
             failed(e);
             return;

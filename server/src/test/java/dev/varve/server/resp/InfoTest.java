@@ -165,7 +165,8 @@ class InfoTest extends WaitingFixture {
         call(client, "DEL page:7");
         call(other, "MULTI");
         assertThat(call(other, "INFO keyspace")).isEqualTo("+QUEUED");
-        assertThat(call(other, "EXEC")).endsWith(jobs + "db1:keys=1499,expires=0,avg_ttl=0");
+        assertThat(call(other, "EXEC"))
+                .endsWith(jobs + "db1:keys=1499,expires=0,avg_ttl=0\r\nvarve_keyspace_outdated:1");
         assertThat(call(client, "DBSIZE")).isEqualTo(":1499");
     }
 

@@ -85,7 +85,13 @@ final class KeyCounter {
                 counts.add(CompletableFuture.completedFuture(KeyCount.NONE));
             } else {
                 Shared shared = shared(reading, ranges, Tally.EXACT_KEYS);
-                counts.add(reader.needsNew() ? waiter.result : waiter.result.exceptionally(_ -> shared.last));
+                counts.add(
+                        reader.needsNew()
+                                ? waiter.result
+                                : waiter.result.exceptionally(_ -> {
+                                    reader.getsOldCount();
+                                    return shared.last;
+                                }));
                 shared.join(waiter);
             }
         }

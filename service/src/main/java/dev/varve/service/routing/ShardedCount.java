@@ -35,9 +35,6 @@ final class ShardedCount {
     /** A sum shows for so long that its ranges need no estimate. */
     private static final long RECENT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    /** A reader that needs no leader waits so long for its locks, and then takes the estimates. */
-    private static final long PATIENCE_MILLIS = 2000;
-
     /** Clients send {@code INFO} whenever they connect. A reader that can do with the last sum waits only so long. */
     private static final long HASTE_MILLIS = 200;
 
@@ -80,6 +77,7 @@ final class ShardedCount {
                     if (needsNew) {
                         throw e;
                     }
+                    reader.getsOldCount();
                     return last(ranges);
                 }
             });
@@ -128,11 +126,8 @@ final class ShardedCount {
             } catch (StoreException | ServiceException e) {
                 ServiceException failure = ServiceException.ofFuture(e);
                 boolean hasMoved = failure.moved() != null || ReplicaReads.isSplit(failure);
-                if (!isOpen && !hasMoved && wanted.mayLag && spans(wanted)) {
-                    if (!wanted.needsNew) {
-                        throw failure;
-                    }
-                    return estimate(caller, terms, wanted);
+                if (!isOpen && !hasMoved && !wanted.needsNew && spans(wanted)) {
+                    throw failure;
                 }
                 boolean hasExpired = failure.kind() == ServiceException.Kind.SNAPSHOT_EXPIRED;
                 retries.pauseOrThrow(hasExpired ? Retries.passing(failure) : failure);
@@ -150,9 +145,7 @@ final class ShardedCount {
                 throw KeyCounter.late();
             }
             deadline.sleep(restMillis);
-        }
-        if (wanted.mayLag && shards.size() > 1) {
-            deadline = deadline.atMost(Math.min(isHasty ? HASTE_MILLIS : PATIENCE_MILLIS, deadline.leftMillis() / 2));
+            deadline = deadline.atMost(Math.min(HASTE_MILLIS, deadline.leftMillis() / 2));
         }
         ReadTerms brief = new ReadTerms(terms.consistency(), terms.least(), null, deadline.nanos());
         long begin = reads.nanos();

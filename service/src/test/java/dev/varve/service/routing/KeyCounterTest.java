@@ -446,6 +446,7 @@ class KeyCounterTest {
 
     private final class Reader extends Request implements CountsReader {
         final boolean needsNew;
+        boolean isOld;
 
         Reader(boolean needsNew) {
             this.needsNew = needsNew;
@@ -461,6 +462,11 @@ class KeyCounterTest {
         @Override
         public boolean needsNew() {
             return needsNew;
+        }
+
+        @Override
+        public void getsOldCount() {
+            isOld = true;
         }
 
         @Override
@@ -535,5 +541,8 @@ class KeyCounterTest {
         }
         assertThat(patient.answer).isEqualTo("2000");
         assertThat(later.answer).isEqualTo("2001");
+        assertThat(List.of(patient, hasty, later))
+                .filteredOn(reader -> reader.isOld)
+                .containsExactly(hasty);
     }
 }
