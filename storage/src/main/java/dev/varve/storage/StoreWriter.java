@@ -80,7 +80,9 @@ public final class StoreWriter {
     public void raiseLevel() {
         requireOwnLog();
         boolean isNew = created && state.log().lastIndex() == 1;
-        if (state.clusterLevel() < ClusterLevel.USERS && !isNew) {
+        if (state.clusterLevel() < ClusterLevel.USERS && isNew) {
+            ClusterTime.begin(state);
+        } else if (state.clusterLevel() < ClusterLevel.USERS) {
             // The time stood still while the store was closed. A deadline from before the jump would come too early.
             ClusterTime.jumpFirst(state, state.environment().wallMicros());
         }

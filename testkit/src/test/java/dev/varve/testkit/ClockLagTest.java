@@ -219,6 +219,28 @@ class ClockLagTest {
         }
     }
 
+    @Test
+    void aSlowStartLeavesClusterTimeNoLag() {
+        machine = SimulatedEnvironment.create(2);
+        Thread starter = Thread.currentThread();
+        Predicate<IoCall> takesTime = _ -> {
+            if (Thread.currentThread().equals(starter)) {
+                machine.clock().advance(ofMillis(10));
+            }
+            return false;
+        };
+        machine.files().faults().failOnce(takesTime, 1, FaultPlan::inputOutputError);
+        for (String start : List.of("new", "existing")) {
+            try (Store store = open()) {
+                store.writer().raiseLevel();
+                store.put(KEY, KEY);
+                assertThat(store.state().environment().wallMicros() - micros(store))
+                        .as(start)
+                        .isBetween(-1000L, 1000L);
+            }
+        }
+    }
+
     private static long offsetMicros(Store store) {
         return store.state()
                 .clockLag()

@@ -70,6 +70,15 @@ public final class ClusterTime {
         return jump;
     }
 
+    /** Sets the time of a new store without a cluster. The time that its creation took would otherwise stay as lag. */
+    public static void begin(StateMachine state) {
+        ClusterClock clock = state.log().clock();
+        clock.logged(Math.max(clock.micros(), state.environment().wallMicros()));
+        clock.follow();
+        clock.lead();
+        state.clockLag().observe(clock.micros());
+    }
+
     /**
      * Returns the cluster time of a store without shards, including the jump that a leader would make now. The clock of
      * a member that has had no leader since its start lacks the time in which the member was off.
