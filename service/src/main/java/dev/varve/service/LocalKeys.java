@@ -31,7 +31,7 @@ public final class LocalKeys {
         Reading reading = new Reading(access.node(), replica, pool, terms, new NeverWaits());
         reading.whenTimeIsLogged(() -> {}); // A stale read goes on at once, and hides what has expired by this clock.
         try (Snapshot snapshot = reading.snapshot()) {
-            return function.apply(ReadView.waiting(reading, snapshot, bytes -> true));
+            return function.apply(ReadView.waiting(reading, snapshot, replica.keys(snapshot), bytes -> true));
         }
     }
 

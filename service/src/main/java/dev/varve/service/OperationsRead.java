@@ -5,7 +5,6 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Snapshot;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
@@ -16,7 +15,7 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** Applies operations that only read, as of one revision. It reads values only when it has memory for them. */
-public final class OperationsRead {
+public final class OperationsRead extends StagedRead {
 
     /** More operations would keep the thread of the request from other requests. */
     private static final int AT_ONCE_MAX = 1000;
@@ -24,27 +23,17 @@ public final class OperationsRead {
     /** A reply that has outgrown its memory is built again, with so many times the size that it had reached. */
     private static final int GROWTH = 4;
 
-    private final Reading reading;
     private final List<Operation> operations;
     private final ResultsReader reader;
-
-    /** The memory that the reader has reserved for the values. */
-    private long reservedBytes;
 
     /** Null until an attempt meets a large array. */
     private @Nullable ReadMemory memory;
 
-    /** Whether the operation on one key reads rows, which must be of the same revision as their head. */
-    private boolean needsSnapshot;
-
-    /** Whether the last attempt has missed something in memory. */
-    private boolean cold;
-
-    /** Whether the last attempt has met a foreign or prepared key. */
-    private boolean needsShards;
-
     /** Null as long as one replica can answer. */
     private ReadRouter.@Nullable Spanning spanning;
+
+    /** Whether the index has told how much memory the named values need. */
+    private boolean isMeasured;
 
     /** Whether an attempt has stopped for memory. */
     private boolean lackedMemory;
@@ -52,40 +41,105 @@ public final class OperationsRead {
     /** All attempts get the same random numbers. */
     private long seed;
 
-    /** The keys that the last attempt has found and missed. */
+    // The result of the last attempt.
+    private List<Result> results = List.of();
     private int hits;
-
     private int misses;
 
     public OperationsRead(Reading reading, List<Operation> operations, ResultsReader reader) {
-        this.reading = reading;
+        super(reading);
         this.operations = operations;
         this.reader = reader;
     }
 
-    /** Answers at once if memory has all values and they need no further memory, otherwise from the read pool. */
-    public void begin() {
+    @Override
+    void attemptInCache() {
         // The view checks each key too, but a command may fail before it reaches its later keys.
         List<byte[]> keys = requireRights();
-        List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory(keys);
-        if (results != null) {
-            answer(results);
-        } else if (needsShards) {
-            detour(null);
-        } else if (!(cold && isOneKey() && reading.triesAgain(this::begin))) {
-            inPool(() -> reserve(0));
+        if (operations.size() > AT_ONCE_MAX) {
+            throw new ReadStop(ReadStop.Need.THREAD);
         }
+        try (MomentKeys moment = isOneKey() ? null : reading.store.reader().moment()) {
+            if (moment != null && keys.size() > 1) {
+                moment.expect(keys);
+            }
+            results = apply(ReadView.resident(reading, moment, this::fits), false);
+        }
+    }
+
+    @Override
+    void attemptOnDisk(@Nullable Snapshot snapshot) {
+        StoredKeys keys = spanning == null ? keys(snapshot) : spanning.keys();
+        if (!isMeasured) {
+            long bytes = valueBytes(keys);
+            isMeasured = true;
+            requireMemory(memoryFor(bytes));
+        }
+        ReadView view =
+                ReadView.waiting(reading, snapshot, spanning == null && snapshot == null ? null : keys, this::fits);
+        view.charges = true;
+        view.memory = memory;
+        try {
+            if (memory != null && !memory.begin()) {
+                reading.requireTime();
+                throw new ReadStop(ReadStop.Need.WORK_MEMORY);
+            }
+            results = apply(view, true);
+            requireRights(); // The read may have waited, and has seen what was written meanwhile.
+        } catch (ReadStop stop) {
+            throw stop.need != ReadStop.Need.MEMORY
+                    ? stop
+                    : ReadStop.forMemory(memoryFor(Math.max(valueBytes(keys), bytesToTry(view))));
+        } finally {
+            memory = view.memory;
+            if (memory != null) {
+                memory.end();
+            }
+        }
+    }
+
+    @Override
+    void answer() {
+        List<Result> found = results;
+        results = List.of(); // They belong to the reader.
+        reader.lookedUp(hits, misses);
+        reader.results(found);
+    }
+
+    /** Rows and several keys must be of one revision. A spanning read has the snapshots of its shards. */
+    @Override
+    boolean needsSnapshot() {
+        return spanning == null && (super.needsSnapshot() || !isOneKey());
+    }
+
+    @Override
+    void runInPool(ReadPool.Step step) {
+        ThreadShare share = Operation.shareOf(operations);
+        if (spanning != null) {
+            spanning.run(step);
+        } else if (share == null) {
+            super.runInPool(step);
+        } else { // Scripts run in the pool also if their keys are in memory.
+            reading.pool.within(share).run(reading.caller.tenant(), reading, step);
+        }
+    }
+
+    @Override
+    void afterWorkMemory() {
+        Executor suspended = reading.suspend();
+        Objects.requireNonNull(memory).await(() -> suspended.execute(this::diskStage));
     }
 
     /** Reads the keys in their shards. {@code met} is the key at which an attempt has stopped, or null. */
     public void beginAcrossShards(boolean needsLocks, byte @Nullable [] met) {
         spanning = reading.router().span(reading, operations, requireRights(), needsLocks, met);
-        inPool(() -> reserve(0));
+        isMeasured = false;
+        diskStage();
     }
 
-    /** Goes on after a foreign or prepared key. A read of one key needs no lock for that. */
-    private void detour(byte @Nullable [] met) {
-        needsShards = false;
+    /** A read of one key needs no lock to pass a prepared row. */
+    @Override
+    void afterLockedKey(byte @Nullable [] met) {
         List<byte[]> keys = requireRights();
         byte[] first = keys.isEmpty() ? null : keys.getFirst();
         if (first != null) {
@@ -95,48 +149,11 @@ public final class OperationsRead {
                 && reading.awaitedKey() == null
                 && reading.meetsPrepared(first)
                 && keys.stream().allMatch(key -> Arrays.equals(key, first))) {
-            reading.afterPrepared(first, this::begin);
+            super.afterLockedKey(first);
         } else {
             reading.router().shards().learn(reading.descriptor());
             beginAcrossShards(true, met);
         }
-    }
-
-    private void answer(List<Result> results) {
-        reader.lookedUp(hits, misses);
-        reader.results(results);
-    }
-
-    /** Returns null if the operations have to wait for something. */
-    private @Nullable List<Result> fromMemory(List<byte[]> keys) {
-        reading.mark();
-        try (MomentKeys moment = isOneKey() ? null : reading.store.reader().moment()) {
-            if (moment != null && keys.size() > 1) {
-                moment.expect(keys);
-            }
-            return apply(ReadView.resident(reading, moment, this::fits), false);
-        } catch (ReadView.Stop stop) {
-            cold = stop.need == ReadView.Need.DISK;
-            needsShards = stop.need == ReadView.Need.SHARDS;
-            return null;
-        } catch (StoreException e) {
-            if (e.kind() == StoreException.Kind.CORRUPTION) {
-                return null; // The other way reports it.
-            }
-            throw e;
-        }
-    }
-
-    private void inPool(ReadPool.Step step) {
-        if (spanning != null) {
-            spanning.run(step);
-            return;
-        }
-        ThreadShare share = Operation.shareOf(operations);
-        if (share == null) { // Scripts run in the pool also if their keys are in memory.
-            reader.waitsFor(ReadRequest.Wait.DISK);
-        }
-        reading.pool.within(share).run(reading.caller.tenant(), reading, step);
     }
 
     private boolean isOneKey() {
@@ -144,7 +161,7 @@ public final class OperationsRead {
     }
 
     private List<Result> apply(ReadView view, boolean mayBeLong) {
-        List<Result> results = new ArrayList<>(operations.size());
+        List<Result> found = new ArrayList<>(operations.size());
         view.seed = seed;
         try {
             for (Operation operation : operations) {
@@ -152,7 +169,7 @@ public final class OperationsRead {
                     reading.requireTime();
                 }
                 view.nextOperation();
-                results.add(operation.apply(view));
+                found.add(operation.apply(view));
             }
         } finally {
             seed = view.seed;
@@ -162,12 +179,11 @@ public final class OperationsRead {
         }
         hits = view.hits();
         misses = view.misses();
-        return results;
+        return found;
     }
 
-    /** Finds out from the index how much memory the values need; returns the next step. */
-    private Runnable reserve(long leastBytes) {
-        StoredKeys keys = spanning == null ? reading.store.reader().newest() : spanning.keys();
+    /** Finds out from the index how much memory the named values need. */
+    private long valueBytes(StoredKeys keys) {
         long bytes = 0;
         for (Operation operation : operations) {
             reading.requireTime();
@@ -176,61 +192,7 @@ public final class OperationsRead {
                 bytes += ReadView.VALUE_BYTES + (found == null || found.isHead() ? 0 : found.length());
             }
         }
-        long needed = memoryFor(Math.max(bytes, leastBytes));
-        return needed <= reservedBytes
-                ? read()
-                : () -> reader.withMemory(needed, () -> {
-                    reservedBytes = needed;
-                    inPool(this::read);
-                });
-    }
-
-    /** Applies the operations on a thread that may wait for the disk; returns the next step. */
-    private Runnable read() {
-        if (spanning != null) {
-            return read(ReadView.spanning(reading, spanning.keys(), this::fits));
-        }
-        reading.mark();
-        try (Snapshot snapshot = isOneKey() && !needsSnapshot && !reading.hasTime() ? null : reading.snapshot()) {
-            return read(ReadView.waiting(reading, snapshot, this::fits));
-        }
-    }
-
-    private Runnable read(ReadView view) {
-        view.charges = true;
-        view.memory = memory;
-        try {
-            if (memory != null && !memory.begin()) {
-                reading.requireTime();
-                return this::readWithMemory;
-            }
-            List<Result> results = apply(view, true);
-            requireRights(); // The read may have waited, and has seen what was written meanwhile.
-            return () -> answer(results);
-        } catch (ReadView.Stop stop) {
-            return switch (stop.need) {
-                case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
-                case WORK_MEMORY -> this::readWithMemory;
-                case TIME -> () -> Reading.guarded(reading, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
-                case PRESENT_TIME ->
-                    () -> Reading.guarded(reading, () -> reading.whenPresentTimeIsLogged(() -> inPool(this::read)));
-                case SHARDS -> () -> Reading.guarded(reading, () -> detour(stop.key));
-                case DISK, THREAD, SNAPSHOT -> {
-                    needsSnapshot = true;
-                    yield () -> inPool(this::read);
-                }
-            };
-        } finally {
-            memory = view.memory;
-            if (memory != null) {
-                memory.end();
-            }
-        }
-    }
-
-    private void readWithMemory() {
-        Executor suspended = reading.suspend();
-        Objects.requireNonNull(memory).await(() -> suspended.execute(() -> inPool(this::read)));
+        return bytes;
     }
 
     private long bytesToTry(ReadView stopped) {
@@ -255,7 +217,7 @@ public final class OperationsRead {
     }
 
     private boolean fits(long bytes) {
-        return memoryFor(bytes) <= reservedBytes;
+        return hasMemory(memoryFor(bytes));
     }
 
     private long memoryFor(long bytes) {

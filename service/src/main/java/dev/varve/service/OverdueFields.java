@@ -25,7 +25,7 @@ final class OverdueFields {
     /**
      * Returns whether a deadline has passed. May read the disk.
      *
-     * @throws ReadView.Stop if only the clock says so. The read must then begin again, when the log has the time
+     * @throws ReadStop if only the clock says so. The read must then begin again, when the log has the time
      */
     boolean hasPassed(long deadlineMicros) {
         if (deadlineMicros > latestMicros) {
@@ -35,7 +35,7 @@ final class OverdueFields {
                     reading.isStale() ? latestMicros : reading.replica.overdue().passedMicros(snapshot.revision());
         }
         if (deadlineMicros > passedMicros && !reading.hasPresentTime()) {
-            throw new ReadView.Stop(ReadView.Need.PRESENT_TIME);
+            throw new ReadStop(ReadStop.Need.PRESENT_TIME);
         }
         return deadlineMicros <= passedMicros;
     }

@@ -21,10 +21,12 @@ import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ReadableRanges;
+import dev.varve.service.ReadStop.Need;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
@@ -57,46 +59,6 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     /** The view keeps the counts for ranks of this many collections, and as many chunked strings. */
     private static final int KEPT_MAX = 16;
-
-    /** What the operations need, and this view may not use. */
-    enum Need {
-        /** The disk, since something is not in memory. */
-        DISK,
-        /** A thread of the read pool, for a scan or for much work. */
-        THREAD,
-        /** More memory for the answer. */
-        MEMORY,
-        /** More {@link ReadMemory}. */
-        WORK_MEMORY,
-        /** The decision of the log whether a key has expired. */
-        TIME,
-        /** The same for a field of a hash. */
-        PRESENT_TIME,
-        /** A snapshot, since a write has come between the reads. */
-        SNAPSHOT,
-        /** Another shard, or the finish of a spanning write. */
-        SHARDS
-    }
-
-    /** Ends the operations. */
-    static final class Stop extends Error {
-        private static final long serialVersionUID = 1L;
-
-        final Need need;
-
-        /** The key that needs {@link Need#SHARDS}, if there is one. */
-        final byte @Nullable [] key;
-
-        Stop(Need need) {
-            this(need, null);
-        }
-
-        private Stop(Need need, byte @Nullable [] key) {
-            super("the read has to wait", null, false, false);
-            this.need = need;
-            this.key = key;
-        }
-    }
 
     private final Reading reading;
     private final Caller caller;
@@ -157,16 +119,15 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private int hits;
     private int misses;
 
-    /** Without given keys and a snapshot, the view reads the newest state. */
+    /** Without given keys, the view reads the newest state. */
     private ReadView(
             Reading reading,
-            @Nullable StoredKeys given,
+            @Nullable StoredKeys fixed,
             @Nullable Snapshot snapshot,
             boolean resident,
             LongPredicate fits) {
-        StoredKeys fixed = snapshot == null ? given : StoredKeys.of(snapshot);
         this.snapshot = snapshot;
-        this.spanning = given instanceof SpanningKeys ofShards ? ofShards : null;
+        this.spanning = fixed instanceof SpanningKeys ofShards ? ofShards : null;
         this.reading = reading;
         this.caller = reading.caller.current();
         this.keys = fixed == null ? reading.store.reader().newest() : fixed;
@@ -186,14 +147,15 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         return new ReadView(reading, moment, null, true, fits);
     }
 
-    /** Like {@link #resident}, for a thread that may wait for the disk. */
-    static ReadView waiting(Reading reading, @Nullable Snapshot snapshot, LongPredicate fits) {
-        return new ReadView(reading, null, snapshot, false, fits);
-    }
-
-    /** Like {@link #waiting}, for keys of any shards. Their shards have judged the deadlines. */
-    static ReadView spanning(Reading reading, SpanningKeys keys, LongPredicate fits) {
-        return new ReadView(reading, keys, null, false, fits);
+    /**
+     * Like {@link #resident}, for a thread that may wait for the disk.
+     *
+     * @param keys those of the snapshot, or {@link SpanningKeys}, whose shards have judged the deadlines; null to read
+     *     the newest state
+     */
+    static ReadView waiting(
+            Reading reading, @Nullable Snapshot snapshot, @Nullable StoredKeys keys, LongPredicate fits) {
+        return new ReadView(reading, keys, snapshot, false, fits);
     }
 
     /** Returns the user whose rights the view checks. */
@@ -316,9 +278,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     private @Nullable Stored checked(byte[] key, @Nullable Stored found) {
         if (spanning == null && reading.checksKeys() && !mayShow(key)) {
-            throw new Stop(Need.SHARDS, key);
+            throw ReadStop.atKey(key);
         } else if (found != null && found.isCold()) {
-            throw new Stop(Need.DISK);
+            throw new ReadStop(isFixed ? Need.THREAD : Need.DISK);
         } else if (found != null) {
             requireTime(found.deadlineMicros());
         }
@@ -340,7 +302,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             latestMicros = reading.latestMicros();
         }
         if (deadlineMicros <= latestMicros) {
-            throw new Stop(Need.TIME);
+            throw new ReadStop(Need.TIME);
         }
     }
 
@@ -394,17 +356,25 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public @Nullable Buckets counts(CountRequest request) {
-        if (spanning != null) {
-            return spanning.counts(request, tenant(), this);
-        } else if (snapshot == null) {
-            needThread();
-            throw new Stop(Need.SNAPSHOT);
+        if (spanning == null && snapshot == null) {
+            throw new ReadStop(Need.SNAPSHOT);
         }
-        return reading.replica.counts().ofSnapshot(request, snapshot, tenant(), this, () -> {
-            if (reading.renewsSnapshot()) {
-                throw new Stop(Need.SNAPSHOT);
+        try {
+            return spanning != null
+                    ? spanning.counts(request, tenant(), this)
+                    : reading.replica
+                            .counts()
+                            .ofSnapshot(request, Objects.requireNonNull(snapshot), tenant(), this, () -> {
+                                if (reading.renewsSnapshot()) {
+                                    throw new ReadStop(Need.SNAPSHOT);
+                                }
+                            });
+        } catch (StoreException e) {
+            if (e.kind() == StoreException.Kind.CORRUPTION) {
+                return null; // The operation then counts the rows itself, and can get them from another replica.
             }
-        });
+            throw e;
+        }
     }
 
     /** Stops the operations before they see a row that is newer than its head. */
@@ -414,15 +384,14 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             public @Nullable Stored row(byte[] rowKey, boolean withValue) {
                 Stored row = newest.row(rowKey, withValue);
                 if (reading.store.revision() != revision) {
-                    throw new Stop(Need.SNAPSHOT);
+                    throw new ReadStop(Need.SNAPSHOT);
                 }
                 return row;
             }
 
             @Override
             public boolean scan(byte[] from, byte[] to, boolean descending, Visitor visitor) {
-                needThread();
-                throw new Stop(Need.SNAPSHOT);
+                throw new ReadStop(Need.SNAPSHOT);
             }
         };
     }
@@ -453,7 +422,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             if (spanning == null
                     && reading.checksKeys()
                     && (!reading.descriptor().has(range) || reading.meetsPrepared(range))) {
-                throw new Stop(Need.SHARDS);
+                throw new ReadStop(Need.SHARDS);
             }
             while (StoredRows.next(cursor, this)) {
                 requireTime(cursor.deadlineMicros());
@@ -485,7 +454,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     @Override
     public void needThread() {
         if (resident) {
-            throw new Stop(Need.THREAD);
+            throw new ReadStop(Need.THREAD);
         }
     }
 
@@ -551,13 +520,14 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     private void requireMemory() {
         if (!fits.test(bytes())) {
-            throw new Stop(Need.MEMORY);
+            needThread(); // There the index tells how much all values need.
+            throw new ReadStop(Need.MEMORY);
         }
         long partsBytes = heldBytes == 0 ? 0 : Math.max(valueBytes, heldBytes);
         if (charges
                 && (memory != null || partsBytes >= Allocator.LARGE_BYTES)
                 && !memory().tryHold(partsBytes, Math.max(Allocator.sizeOf(bytes()), reading.heldBytes()))) {
-            throw new Stop(Need.WORK_MEMORY);
+            throw new ReadStop(Need.WORK_MEMORY);
         }
     }
 

@@ -250,6 +250,15 @@ public class Reading implements ReadRequest {
         return replica.overdue().snapshot(store, terms.consistency());
     }
 
+    /** Returns the time until a key expires, on the clock of this node; -1 if its deadline is 0. */
+    public long expiresInMillis(long deadlineMicros) {
+        return deadlineMicros == 0 ? -1 : millisUntil(deadlineMicros, replica.timeMicros());
+    }
+
+    public static long millisUntil(long deadlineMicros, long nowMicros) {
+        return Math.max(0, (deadlineMicros - nowMicros) / 1_000);
+    }
+
     /** Returns by how many log entries this node was behind the leader; -1 if that is unknown. */
     public long lag() {
         return lag;
@@ -317,7 +326,7 @@ public class Reading implements ReadRequest {
     }
 
     /**
-     * Returns the revision for the answer, once the only key of a read {@linkplain #holds holds}. The read has seen all
+     * Returns the revision for the answer, once the only key of a read {@linkplain #requireSettled is settled}. The read has seen all
      * writes of the key up to that revision. A prepared row that it has passed commits above the key's own revision.
      */
     long revision(byte[] key, long keyRevision) {
@@ -386,19 +395,21 @@ public class Reading implements ReadRequest {
      * Checks a key after it was read, if the read has no other key.
      *
      * @param mayHaveExpired whether the read has taken the key as absent because of its deadline, or may have
-     * @return false if the read must be repeated {@link #afterPrepared}
+     * @throws ReadStop if the read must be repeated {@link #afterPrepared}
      */
-    boolean holds(byte[] key, boolean mayHaveExpired) {
+    void requireSettled(byte[] key, boolean mayHaveExpired) {
         if (!checksKeys()) {
-            return true;
+            return;
         }
         requireOwn(key);
         if (shard == null) {
-            return true;
+            return;
         }
         requireUsers();
         caller.current().require(Permission.READ, key);
-        return (awaitedKey != null && !mayHaveExpired) || !meetsPrepared(key);
+        if ((awaitedKey == null || mayHaveExpired) && meetsPrepared(key)) {
+            throw ReadStop.atKey(key);
+        }
     }
 
     void afterPrepared(byte[] key, Runnable then) {

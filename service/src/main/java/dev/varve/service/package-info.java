@@ -21,8 +21,9 @@
  *   <li>{@code Caller} has the rights. {@code ReadTerms} and {@code WriteTerms} have what else a request demands. A
  *       front end implements {@code WriteOutcome}, and a {@code ReadRequest} such as {@code ValueReader}.
  *   <li>{@code Reading} waits until a replica is new enough, and checks the result.
- *   <li>{@code ValueRead}, {@code ItemsRead} and {@code OperationsRead} read the replica. Operations see a {@code
- *       ReadView}. If they meet the key of another shard, the {@code ReadRouter} continues the read.
+ *   <li>{@code StagedRead} takes a read of named keys through its stages: cache, disk, and waits. {@code ValueRead},
+ *       {@code ItemsRead} and {@code OperationsRead} supply its attempts. Operations see a {@code ReadView}. If they
+ *       meet the key of another shard, the {@code ReadRouter} continues the read.
  * </ol>
  *
  * <p>Threads: no call blocks, except where a method says so. A value in memory is returned within the call. What has to

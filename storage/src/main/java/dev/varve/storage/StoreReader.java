@@ -418,6 +418,14 @@ public final class StoreReader {
         return entry != null && expires(key, entry, revision);
     }
 
+    /** Returns whether a snapshot of this store would hide a key with this entry. May wait for the disk. */
+    @SuppressWarnings("exports") // The index is exported to the modules of the server only.
+    public boolean hides(Snapshot snapshot, byte[] key, IndexEntry entry) {
+        return entry.deadlineMicros() != 0
+                && ((StoreSnapshot) snapshot).expired().hasPassed(entry.deadlineMicros(), snapshot.revision())
+                && expires(key, entry, snapshot.revision());
+    }
+
     /** Returns whether a key expires at its deadline, as of a registered revision. May wait for the disk. */
     private boolean expires(byte[] key, IndexEntry entry, long revision) {
         try {

@@ -59,6 +59,10 @@ final class StoreSnapshot implements Snapshot {
         return reader.range(range, order, revision, false, expired);
     }
 
+    StoreReader.Expired expired() {
+        return expired;
+    }
+
     StoredKeys stored() {
         return new StoredKeyReader(reader, this);
     }

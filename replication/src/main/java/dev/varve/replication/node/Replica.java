@@ -12,9 +12,10 @@ import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.storage.Durability;
-import dev.varve.storage.Lookup;
+import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoredKeys;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -92,14 +93,11 @@ public interface Replica {
     }
 
     /**
-     * Reads a key from another replica, because this node's copy is damaged. Blocks for some seconds at most.
-     *
-     * @param leastRevision the revision that the other replica must have reached
-     * @param damage why this node's copy cannot be read
-     * @return the entry with its deadline, or {@link Lookup#ABSENT}
-     * @throws StoreException the damage, if no other replica answers
+     * Returns the keys of a snapshot of the store. In a cluster, an entry that is damaged here comes from another
+     * replica, which blocks for some seconds at most. The read fails as {@code CORRUPTION} if none answers, and as
+     * {@code SNAPSHOT_EXPIRED} if the entry has changed there since the snapshot.
      */
-    Lookup readElsewhere(byte[] key, long leastRevision, StoreException damage);
+    StoredKeys keys(Snapshot snapshot);
 
     /** Receives the result of a comparison, or why there is none. Must not block. */
     interface Comparing {

@@ -27,6 +27,8 @@ import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
 import dev.varve.replication.raft.Transfers;
+import dev.varve.replication.repair.FallbackKeys;
+import dev.varve.replication.repair.PeerRows;
 import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.replication.repair.ReplicaRepair;
 import dev.varve.replication.repair.RevisionWaits;
@@ -37,10 +39,11 @@ import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transfer.StateSender;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Durability;
-import dev.varve.storage.Lookup;
+import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.NewEpoch;
 import dev.varve.storage.files.IncomingState;
 import dev.varve.storage.files.ShippedState;
@@ -101,6 +104,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private final GroupRequests requests;
     private final Supplier<Users> rootUsers;
     private final ShardView shardView;
+    private final PeerRows peerRows;
     private final SharedSnapshots snapshots;
     private final ReplicaRepair repair;
 
@@ -203,6 +207,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         this.applied = new AppliedQuestions(host.peers(), transport, peers::others);
         applied.answer(revisions::await);
         this.snapshots = new SharedSnapshots(store, revisions, transport, coldReads, environment.ticker());
+        this.peerRows = new PeerRows(host.peers(), transport.shard(), peers::otherVoters);
         this.repair = new ReplicaRepair(
                 store, raft, transport, host.peers(), peers::otherVoters, loop::failed, environment.ticker());
     }
@@ -744,13 +749,8 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     @Override
-    public Lookup readElsewhere(byte[] key, long leastRevision, StoreException damage) {
-        try {
-            return repair.read(key, leastRevision);
-        } catch (IOException e) {
-            damage.addSuppressed(e);
-            throw damage;
-        }
+    public StoredKeys keys(Snapshot snapshot) {
+        return new FallbackKeys(store, snapshot, peerRows, shardView, revisions);
     }
 
     @Override

@@ -17,10 +17,11 @@ import dev.varve.replication.scans.ScanCursors;
 import dev.varve.replication.users.LocalUsers;
 import dev.varve.replication.users.ServedUsers;
 import dev.varve.storage.Durability;
-import dev.varve.storage.Lookup;
+import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.util.List;
@@ -170,8 +171,8 @@ public final class StandaloneStore implements ServedStore, Replica {
     }
 
     @Override
-    public Lookup readElsewhere(byte[] key, long leastRevision, StoreException damage) {
-        throw damage;
+    public StoredKeys keys(Snapshot snapshot) {
+        return StoredKeys.of(snapshot);
     }
 
     @Override

@@ -5,17 +5,11 @@ import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.transport.RaftTransport;
-import dev.varve.storage.Entry;
-import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
-import dev.varve.storage.format.Frames;
-import dev.varve.storage.index.IndexEntry;
-import dev.varve.storage.index.IndexKey;
-import dev.varve.storage.index.KeyStretch;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
@@ -322,31 +316,6 @@ public final class ReplicaRepair {
                     null,
                     new StoreException(
                             StoreException.Kind.NO_LEADER, "cannot compare the replicas: " + e.getMessage(), e));
-        }
-    }
-
-    /**
-     * Reads a key from another member. Blocks for some seconds at most.
-     *
-     * @param leastRevision the minimum revision that the other member must have
-     * @return the entry with its deadline, or {@link Lookup#ABSENT}
-     * @throws IOException if no other member could answer
-     * @throws StoreException if the key holds a collection
-     */
-    public Lookup read(byte[] key, long leastRevision) throws IOException {
-        byte[] indexKey = IndexKey.of(Frames.USER, key);
-        try (RepairSource replica = open(leastRevision)) {
-            List<RepairSource.Row> rows = replica.rows(indexKey, KeyStretch.behind(indexKey));
-            if (rows.isEmpty()) {
-                return Lookup.ABSENT;
-            }
-            RepairSource.Row row = rows.getFirst();
-            IndexEntry entry = row.verified();
-            if (entry.attributes()) {
-                throw StoreException.wrongType("the key holds a collection, which has no single value");
-            }
-            return new Lookup(
-                    Lookup.State.FOUND, new Entry(key, row.value(), entry.reportedRevision()), row.deadlineMicros());
         }
     }
 

@@ -2,7 +2,6 @@ package dev.varve.replication.repair;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
@@ -11,9 +10,7 @@ import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
-import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.Frames;
@@ -140,11 +137,6 @@ class ReplicaRepairTest {
             Replica hurt = cluster.node(cluster.other(leader)).replica();
             long revision = leading.store().revision();
             InProcessCluster.until("it has all copies", () -> hurt.store().revision() >= revision);
-            StoreException damage = new StoreException(StoreException.Kind.CORRUPTION, "it is damaged");
-            assertThat(Objects.requireNonNull(
-                                    hurt.readElsewhere(key(5), revision, damage).entry())
-                            .revision())
-                    .isEqualTo(copied(5).revision());
             hurt.store().state().flush();
             SimulatedDisk disk = cluster.disk(cluster.other(leader)).disk();
             hurt.store().state().awaitMerged();
@@ -225,34 +217,6 @@ class ReplicaRepairTest {
             cluster.stop(hurt);
             cluster.start(hurt);
             put(cluster.node(hurt), key(2), value(2, 1));
-        }
-    }
-
-    /** Until a table is repaired, what is damaged in it is read of another node. */
-    @Test
-    void whatIsDamagedIsReadElsewhere() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
-            fill(cluster, 1);
-            String leader = cluster.awaitLeader(null);
-            String hurt = cluster.other(leader);
-            ServedStore node = cluster.node(hurt);
-            long revision = cluster.node(leader).replica().store().revision();
-            StoreException damage = new StoreException(StoreException.Kind.CORRUPTION, "it is damaged");
-            for (int i = 0; i < 20; i++) {
-                Lookup found = node.replica().readElsewhere(key(i), revision, damage);
-                Entry entry = Objects.requireNonNull(found.entry());
-                assertThat(entry.value()).isEqualTo(value(i, 1));
-                assertThat(new KeyVersion(entry.revision(), found.deadlineMicros()))
-                        .isEqualTo(cluster.node(leader).replica().store().keyVersion(key(i)));
-            }
-            assertThat(node.replica().readElsewhere("nothing".getBytes(UTF_8), revision, damage))
-                    .isEqualTo(Lookup.ABSENT);
-            assertThatThrownBy(() -> node.replica().readElsewhere(key(1), revision + 1_000, damage))
-                    .as("nobody has a revision that is yet to come")
-                    .isSameAs(damage);
-            InProcessCluster.NAMES.stream().filter(name -> !name.equals(hurt)).forEach(cluster::stop);
-            assertThatThrownBy(() -> node.replica().readElsewhere(key(1), revision, damage))
-                    .isSameAs(damage);
         }
     }
 

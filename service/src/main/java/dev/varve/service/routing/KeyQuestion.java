@@ -78,7 +78,7 @@ sealed interface KeyQuestion extends Question {
 
         @Override
         public void begin(Reading reading) {
-            new ValueRead(reading, homeKey, reader, lengthOnly).begin();
+            new ValueRead(reading, homeKey, reader, lengthOnly).cacheStage();
         }
 
         /** No stored key is as long as a question that cannot be sent. */
@@ -156,7 +156,7 @@ sealed interface KeyQuestion extends Question {
 
         @Override
         public void begin(Reading reading) {
-            new OperationsRead(reading, operations, reader).begin();
+            new OperationsRead(reading, operations, reader).cacheStage();
         }
 
         @Override
@@ -235,7 +235,7 @@ sealed interface KeyQuestion extends Question {
 
         @Override
         public void begin(Reading reading) {
-            new ItemsRead(reading, query, reader).begin();
+            new ItemsRead(reading, query, reader).cacheStage();
         }
 
         @Override

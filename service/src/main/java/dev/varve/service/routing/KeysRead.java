@@ -16,7 +16,6 @@ import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredCursor;
-import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -86,7 +85,7 @@ final class KeysRead implements ReadPool.Step {
                 throw WrongShard.failure(reading.descriptor());
             }
         }
-        return StoredKeys.of(root).keys(range, Order.ASCENDING, false);
+        return reading.replica.keys(root).keys(range, Order.ASCENDING, false);
     }
 
     /** Reads the first shards that have keys for the reader. */

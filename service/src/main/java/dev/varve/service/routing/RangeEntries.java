@@ -18,7 +18,6 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.Reading;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
-import dev.varve.service.ValueRead;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
@@ -324,8 +323,8 @@ public final class RangeEntries implements AutoCloseable {
     public long expiresInMillis() {
         long deadlineMicros = open().entry().deadlineMicros();
         return shards == null || deadlineMicros == 0
-                ? ValueRead.expiresInMillis(reading.replica, deadlineMicros)
-                : ValueRead.millisUntil(deadlineMicros, shards.snapshots().timeMicros(key()));
+                ? reading.expiresInMillis(deadlineMicros)
+                : Reading.millisUntil(deadlineMicros, shards.snapshots().timeMicros(key()));
     }
 
     /** The time on this node, for {@link #expiresInMillisAt}. */
@@ -340,7 +339,7 @@ public final class RangeEntries implements AutoCloseable {
             return -1;
         }
         long shardAheadMicros = shards == null ? 0 : shards.snapshots().timeMicros(key()) - timeMicros();
-        return ValueRead.millisUntil(deadlineMicros, earlierMicros + shardAheadMicros);
+        return Reading.millisUntil(deadlineMicros, earlierMicros + shardAheadMicros);
     }
 
     /** The revision of the state that is read. */
@@ -368,7 +367,7 @@ public final class RangeEntries implements AutoCloseable {
     }
 
     private StoredKeys keys() {
-        return shards == null ? StoredKeys.of(requireNonNull(snapshot)) : shards.snapshots();
+        return shards == null ? reading.replica.keys(requireNonNull(snapshot)) : shards.snapshots();
     }
 
     private ListCursor open() {

@@ -79,7 +79,7 @@ final class ShardHandlers {
             boolean metPrepared = ranges.stream().anyMatch(reading::meetsPrepared);
             return new ShardSnapshot(
                     ranges,
-                    StoredKeys.of(snapshot),
+                    reading.replica.keys(snapshot),
                     new ShardSnapshot.Local(reading.replica, snapshot),
                     release,
                     count,
@@ -171,7 +171,7 @@ final class ShardHandlers {
         try {
             Shown shown;
             try (Snapshot snapshot = reading.snapshot()) {
-                StoredKeys all = StoredKeys.of(snapshot);
+                StoredKeys all = reading.replica.keys(snapshot);
                 shown = reading.recentWrites()
                         .show(keys, bytesMax, snapshot.revision(), key -> all.key(key.key(), key.lengthMax(), false));
             }

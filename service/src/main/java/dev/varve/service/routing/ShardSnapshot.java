@@ -48,7 +48,7 @@ record ShardSnapshot(
     record Local(Replica replica, Snapshot snapshot, StoredKeys keys) {
 
         Local(Replica replica, Snapshot snapshot) {
-            this(replica, snapshot, StoredKeys.of(snapshot));
+            this(replica, snapshot, replica.keys(snapshot));
         }
 
         /** Returns the time up to which deadlines have passed. May read the disk. */

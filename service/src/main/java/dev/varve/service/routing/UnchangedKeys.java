@@ -127,7 +127,7 @@ final class UnchangedKeys {
         Runnable check = () -> {
             boolean hold;
             try (Snapshot snapshot = reading.snapshot()) {
-                hold = keys.stream().allMatch(key -> holds(reading, StoredKeys.of(snapshot), key));
+                hold = keys.stream().allMatch(key -> holds(reading, reading.replica.keys(snapshot), key));
             }
             requireAnswerable(reading, keys);
             done.accept(hold);

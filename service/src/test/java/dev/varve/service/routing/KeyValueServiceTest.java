@@ -35,11 +35,11 @@ import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.storage.Durability;
-import dev.varve.storage.Entry;
-import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -328,13 +328,26 @@ class KeyValueServiceTest {
         served.close();
         damage(value.getBytes(US_ASCII));
         open(directory);
-        service = on(overriding(Map.of(
-                "readElsewhere", arguments -> Lookup.found(new Entry(KEY, "elsewhere".getBytes(US_ASCII), 1)))));
+        Deque<StoreException.Kind> failures = new ArrayDeque<>(List.of(StoreException.Kind.SNAPSHOT_EXPIRED));
+        Object elsewhere = Proxy.newProxyInstance(
+                StoredKeys.class.getClassLoader(), new Class<?>[] {StoredKeys.class}, (_, _, _) -> {
+                    if (!failures.isEmpty()) {
+                        throw new StoreException(failures.remove(), "the other replica cannot help");
+                    }
+                    return new Stored(1, 0, false, 9, "elsewhere".getBytes(US_ASCII));
+                });
+        service = on(overriding(Map.of("keys", _ -> elsewhere)));
         List<String> told = get(TERMS);
         assertThat(told).containsExactly("waits");
         assertThat(get(TERMS)).as("more reads than may wait").containsExactly("waits", "OVERLOADED");
         disk.remove().run();
-        assertThat(told).containsExactly("waits", "elsewhere as of 1");
+        assertThat(told).as("the key has changed meanwhile").containsExactly("waits", "waits");
+        disk.remove().run();
+        assertThat(told).containsExactly("waits", "waits", "elsewhere as of 1");
+        failures.add(StoreException.Kind.CORRUPTION);
+        List<String> vain = get(TERMS);
+        disk.remove().run();
+        assertThat(vain).containsExactly("waits", "CORRUPTION");
     }
 
     /** Changes the last byte of a value in every file that has it. */
