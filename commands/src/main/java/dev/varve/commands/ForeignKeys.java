@@ -33,6 +33,9 @@ interface ForeignKeys {
     /** Returns the time by which the shard of a locked key has judged its deadlines, or 0. */
     long lockedMicros(byte[] key);
 
+    /** Returns the {@link StateReader#lostEnd} of the shard of a key that is locked. */
+    long lostEnd(byte[] key);
+
     /** Returns the memory of the keys that are locked, and of the pages that scans keep. */
     long sizeBytes();
 

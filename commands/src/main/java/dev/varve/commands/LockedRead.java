@@ -110,7 +110,8 @@ final class LockedRead implements Operation, Role {
                     0,
                     shown,
                     indexed,
-                    view.prior().nowMicros());
+                    view.prior().nowMicros(),
+                    view.state.lostEnd());
         };
         LockedRead read = new LockedRead(leader, lock, lock.holder.tenant(), reading, caller);
         lock.showing = read.pending.progress();
@@ -244,7 +245,8 @@ final class LockedRead implements Operation, Role {
                         steps.state().revision(),
                         locked.keys(),
                         locked.indexed(),
-                        locked.timeMicros())
+                        locked.timeMicros(),
+                        locked.lostEnd())
                 : Objects.requireNonNull(reply);
     }
 

@@ -63,6 +63,9 @@ final class MergeAttempt implements Role, LockSet.Owner {
 
     private State state = State.LOCKING;
 
+    /** The {@link StateReader#lostEnd} of the source, once it is locked. */
+    private long sourceLostEnd;
+
     /** Continues the locking when the command is first in the target again; null before its first turn. */
     private @Nullable Runnable entered;
 
@@ -170,6 +173,11 @@ final class MergeAttempt implements Role, LockSet.Owner {
             giveUp("shard " + merge.source() + " has changed");
             return;
         }
+        sourceLostEnd = locked.getFirst().lostEnd();
+        if (sourceLostEnd == Long.MAX_VALUE) {
+            giveUp("shard " + merge.source() + " has not finished its recovery");
+            return;
+        }
         state = State.PREPARING;
         leader.after(FROZEN_MILLIS, () -> giveUp("shard " + merge.source() + " has not sent its last writes in time"));
         steps.later(() -> locks.freeze(plan.source().retiredAsSource(merge), then(this::drain)));
@@ -218,6 +226,7 @@ final class MergeAttempt implements Role, LockSet.Owner {
         byte[] row = new DecisionRow(id, List.of(merge.source())).encode();
         Intake.addDelete(merge.first().addTo(retired.addTo(frames)))
                 .add(FrameKind.PUT, false, Frames.SYSTEM, DecisionRow.key(id), row);
+        steps.state().raiseLostEnd(sourceLostEnd, frames); // A WATCH of the source may precede its recovery.
         return new SplitMark(merge.merged(), null).addTo(frames);
     }
 

@@ -82,6 +82,11 @@ final class RemoteAccess implements ForeignKeys {
     }
 
     @Override
+    public long lostEnd(byte[] key) {
+        return Objects.requireNonNull(locks).lockOf(key).lostEnd();
+    }
+
+    @Override
     public long sizeBytes() {
         return locks == null || remote == null ? 0 : locks.sizeBytes() + remote.scannedBytes();
     }

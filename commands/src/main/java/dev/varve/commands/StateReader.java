@@ -15,7 +15,9 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
+import dev.varve.storage.engine.LostRevisions;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
@@ -65,6 +67,20 @@ public interface StateReader {
     default boolean mayHaveDeleted(KeyRange range, long after, Runnable beforePage) {
         return true;
     }
+
+    /** See {@link LostRevisions#contain}. Never waits. */
+    default boolean mayHaveLost(long revision) {
+        return false;
+    }
+
+    /** See {@link LostRevisions#end}. Never waits. */
+    default long lostEnd() {
+        return 0;
+    }
+
+    /** Adds the row that raises {@link #lostEnd} to a write, if one is needed. Never waits. */
+    @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
+    default void raiseLostEnd(long end, FrameEncoder frames) {}
 
     /** Estimates how many keys have an indexed deadline that is still to come. May wait for the disk. */
     default long indexedKeyCount() {

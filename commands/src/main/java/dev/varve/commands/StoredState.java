@@ -22,8 +22,10 @@ import dev.varve.storage.StoreReader;
 import dev.varve.storage.StoreWriter;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
+import dev.varve.storage.engine.LostRevisions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.index.IndexEntry;
@@ -125,6 +127,22 @@ public final class StoredState implements StateReader {
     @Override
     public boolean mayHaveDeleted(KeyRange range, long after, Runnable beforePage) {
         return state.recentDeletes().mayHave(range.start(), range.end(), after, beforePage);
+    }
+
+    @Override
+    public boolean mayHaveLost(long revision) {
+        return LostRevisions.contain(state, revision);
+    }
+
+    @Override
+    public long lostEnd() {
+        return LostRevisions.end(state);
+    }
+
+    @Override
+    @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
+    public void raiseLostEnd(long end, FrameEncoder frames) {
+        state.gaps().raiseEnd(end, frames);
     }
 
     @Override

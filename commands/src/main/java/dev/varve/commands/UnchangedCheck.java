@@ -46,12 +46,19 @@ final class UnchangedCheck {
         }
         prior.requireCommitted(first); // The revision may be that of a replica which has applied the write.
         if (first.exists) {
-            return first.committedRevision() <= revision;
+            return first.committedRevision() <= revision && !mayHaveLost(condition);
         } else if (first.deadlineMicros != 0) {
             expire(first);
             return false;
         }
         return mayHold(index, new UnchangedSince(condition.range(), revision, true));
+    }
+
+    /** A key that a recovery has rolled back has an old revision. Its lock tells that for another shard. */
+    private boolean mayHaveLost(Condition.Unchanged ofKey) {
+        return (prior.foreign == null || prior.foreign.home().has(ofKey.range()))
+                ? prior.state.mayHaveLost(ofKey.revision())
+                : ofKey.revision() < prior.foreign.lostEnd(ofKey.key());
     }
 
     private boolean mayHold(int index, UnchangedSince question) {
@@ -79,7 +86,8 @@ final class UnchangedCheck {
      */
     boolean holds(UnchangedSince question) {
         KeyRange range = question.range();
-        return !prior.state.mayHaveDeleted(range, question.revision(), () -> prior.spend(PAGE_STEPS, 0))
+        return !prior.state.mayHaveLost(question.revision())
+                && !prior.state.mayHaveDeleted(range, question.revision(), () -> prior.spend(PAGE_STEPS, 0))
                 && (question.isAbsent() || hasOnlyOlderKeys(range, question.revision()));
     }
 

@@ -4,8 +4,10 @@ import static dev.varve.server.RawClient.head;
 import static dev.varve.server.ShardedCluster.until;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertAll;
 
 import dev.varve.server.RawClient.Answer;
+import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -24,6 +26,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("proof")
 @Timeout(300)
 class ShardedLostWritesTest {
+
+    private static final String ABORTED = "*-1";
 
     @TempDir
     private Path directory = Path.of("");
@@ -185,17 +189,58 @@ class ShardedLostWritesTest {
                 () -> cluster.server(node).served().replica().level() == ClusterLevel.HIGHEST));
     }
 
+    /** A connection that watches some keys, and the command for its transaction. */
+    private record Transaction(RedisSocket client, String watch, String command) {
+
+        String exec() throws IOException {
+            try (client) {
+                client.call("MULTI");
+                client.call(command.split(" ", -1));
+                return client.call("EXEC");
+            }
+        }
+    }
+
+    /** Watches each key of shard 2: for a read, for a write in that shard, and for a write whose home is shard 1. */
+    private static List<Transaction> watchAll(ShardedCluster cluster, String node) throws IOException {
+        List<Transaction> all = new ArrayList<>();
+        for (String key : List.of("x", "y", "z")) {
+            for (String command : List.of("GET w", "SET w 1", "MSET b 1 c 1")) {
+                String watch = (command.startsWith("MSET") ? "WATCH a " : "WATCH ") + key;
+                RedisSocket client = cluster.redis(node);
+                all.add(new Transaction(client, watch, command));
+                assertThat(client.call(watch.split(" ", -1))).isEqualTo("+OK");
+            }
+        }
+        return all;
+    }
+
+    private static void assertOnlyNewWatchesHold(List<Transaction> old, ShardedCluster cluster, String node)
+            throws IOException {
+        assertAll(old.stream()
+                .map(each -> () -> assertThat(each.exec()).as(each.toString()).isEqualTo(ABORTED)));
+        for (Transaction fresh : watchAll(cluster, node)) {
+            assertThat(fresh.exec()).as(fresh.toString()).startsWith("*1 ");
+        }
+    }
+
     @Test
     void aShardIsRecoveredFromAReplicaThatLacksAWrite() throws IOException {
         try (ShardedCluster cluster = ShardedCluster.start(directory, 5, "m")) {
             List<String> nodes = cluster.nodesOf(2);
             String survivor = nodes.getFirst();
-            String outsider = cluster.without(2);
+            List<String> others = cluster.nodes().stream()
+                    .filter(node -> !nodes.contains(node))
+                    .toList();
+            String outsider = others.getFirst();
             cluster.move(1, nodes.get(1), outsider);
+            cluster.move(1, nodes.get(2), others.getLast());
             InetSocketAddress remote = cluster.http(outsider);
             until(
                     "the shard has the level",
                     () -> requireNonNull(cluster.host(survivor).replica(2)).level() == ClusterLevel.HIGHEST);
+            put(remote, "large", "1".repeat(200_000)); // The smaller shard is the source of a merge.
+            put(remote, "y", "deleted later");
             String kept = put(remote, "x", "old");
             assertThat(call(cluster.http(survivor), "GET /v1/key?key=x", "").text())
                     .isEqualTo("old");
@@ -205,6 +250,10 @@ class ShardedLostWritesTest {
             });
             cluster.stop(survivor);
             String lost = put(remote, "x", "new");
+            put(remote, "z", "created");
+            assertThat(call(remote, "DELETE /v1/key?key=y", "").status()).isLessThan(300);
+            List<Transaction> held = watchAll(cluster, outsider);
+            List<Transaction> heldLonger = watchAll(cluster, outsider);
             cluster.stop(nodes.get(1));
             cluster.stop(nodes.get(2));
             cluster.start(survivor);
@@ -220,10 +269,14 @@ class ShardedLostWritesTest {
                     assertThat(readAfter(server, target, kept).status()).isEqualTo(200);
                 }
             }
+            assertOnlyNewWatchesHold(held, cluster, outsider);
             String listed = call(remote, "GET /v1/keys?prefix=", "").header("varve-revision");
             put(remote, "x", "later");
             assertResumes(remote, "x", kept, "later");
             assertResumes(remote, "", listed, "later");
+
+            cluster.merge(1, 2);
+            assertOnlyNewWatchesHold(heldLonger, cluster, outsider);
 
             List<String> returning = nodes.subList(1, 3);
             cluster.nodes().stream().filter(node -> !returning.contains(node)).forEach(cluster::stop);

@@ -408,7 +408,13 @@ public final class LockSet implements AutoCloseable {
                 // The keys that were shown earlier are judged only up to the earlier time.
                 long micros = Objects.requireNonNullElse(part.locked, locked).timeMicros();
                 part.locked = new Locked(
-                        locked.lock(), locked.descriptor(), locked.revision(), List.of(), new BitSet(0), micros);
+                        locked.lock(),
+                        locked.descriptor(),
+                        locked.revision(),
+                        List.of(),
+                        new BitSet(0),
+                        micros,
+                        locked.lostEnd());
                 for (int i = 0; i < keys.size(); i++) {
                     Stored found = locked.keys().get(i);
                     keys.get(i).stored = found == null ? null : kept(found);

@@ -25,6 +25,7 @@ public sealed interface ShardReply {
      * @param indexed the positions of the keys whose deadlines are indexed
      * @param timeMicros the time of the shard. The fields of the locked hashes have expired up to that time. 0 from a
      *     leader of version 0.6.0
+     * @param lostEnd the shard may have lost writes below this revision, by a recovery; or 0
      */
     record Locked(
             LockId lock,
@@ -32,11 +33,12 @@ public sealed interface ShardReply {
             long revision,
             List<@Nullable Stored> keys,
             BitSet indexed,
-            long timeMicros)
+            long timeMicros,
+            long lostEnd)
             implements ShardReply {
 
         public Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys, BitSet indexed) {
-            this(lock, descriptor, revision, keys, indexed, 0);
+            this(lock, descriptor, revision, keys, indexed, 0, 0);
         }
 
         public Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys) {

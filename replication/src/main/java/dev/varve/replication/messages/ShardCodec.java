@@ -234,7 +234,9 @@ public final class ShardCodec {
                     stored(out, key);
                 }
                 out.longBytes(locked.indexed().toByteArray());
-                if (locked.timeMicros() != 0) {
+                if (locked.lostEnd() != 0) {
+                    out.i64(locked.timeMicros()).i64(locked.lostEnd());
+                } else if (locked.timeMicros() != 0) {
                     out.i64(locked.timeMicros());
                 }
             }
@@ -275,6 +277,7 @@ public final class ShardCodec {
                         CommandCodec.revision(in),
                         lockedKeys(in, request),
                         BitSet.valueOf(in.longBytes()),
+                        in.i64Or(0),
                         in.i64Or(0));
             case WAITING -> new ShardReply.Waiting(in.i32());
             case ENTRIES -> new ShardReply.Entries(in.list(() -> item(in)), in.flag());

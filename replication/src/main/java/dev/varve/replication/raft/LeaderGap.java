@@ -1,5 +1,6 @@
 package dev.varve.replication.raft;
 
+import dev.varve.storage.engine.LostRevisions;
 import dev.varve.storage.engine.NextGap;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
@@ -61,19 +62,6 @@ final class LeaderGap {
         }
     }
 
-    /** Returns whether a shard was recovered, and has yet to apply the gap of that epoch. Never blocks. */
-    boolean awaitsRecoveryGap(int epoch) {
-        return epoch > 0 && state.shard() != 0 && hasLevel() && !state.gaps().endsWith(recovery(epoch));
-    }
-
-    private boolean hasLevel() {
-        return state.clusterLevel() >= ClusterLevel.VERSION_0_7;
-    }
-
-    private long recovery(int epoch) {
-        return RevisionGap.recovery(state.manifestState().identity().incarnation(), state.shard(), epoch);
-    }
-
     /**
      * Adds the gap that is due to an entry of this leader, and returns the revision frame for that entry.
      *
@@ -100,9 +88,9 @@ final class LeaderGap {
     }
 
     private @Nullable RevisionGap choose(int epoch, long next, boolean logsJump) {
-        if (awaitsRecoveryGap(epoch)) {
-            return new RevisionGap(state.settledRevision(), endBefore(next), recovery(epoch));
-        } else if (!startsCluster || !hasLevel()) {
+        if (LostRevisions.awaitGap(state, epoch)) {
+            return new RevisionGap(state.settledRevision(), endBefore(next), LostRevisions.recovery(state, epoch));
+        } else if (!startsCluster || state.clusterLevel() < ClusterLevel.VERSION_0_7) {
             startsCluster = false; // The rise of a running cluster's level is no start.
             return null;
         } else if (!state.isSharded()) {

@@ -26,6 +26,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Shortcut;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.LostRevisions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameEncoder;
@@ -685,7 +686,7 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** Returns whether this is a recovered shard that does not know yet which revisions it has lost. Never blocks. */
     public boolean awaitsGap() {
-        return gap.awaitsRecoveryGap(vote.epoch());
+        return LostRevisions.awaitGap(state, vote.epoch());
     }
 
     /** See {@link ReadIndex#await}. */

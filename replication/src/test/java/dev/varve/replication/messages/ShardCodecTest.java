@@ -147,7 +147,7 @@ class ShardCodecTest {
         ShardRequest confirm = new ShardRequest.Confirm(ATTEMPT, LOCK, 7);
         ShardRequest lock = new ShardRequest.Lock(ATTEMPT, Tenant.ANONYMOUS, List.of(), List.of(), false);
         Descriptor shard = new Descriptor(5, 1, KeyRange.all(), 4, List.of());
-        byte[] locked = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7))
+        byte[] locked = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7, 0))
                 .bytes();
 
         assertThat(HexFormat.of().formatHex(ShardCodec.encode(live)))
@@ -162,6 +162,12 @@ class ShardCodecTest {
         assertThat(ShardCodec.decodeReply(locked, lock)).hasFieldOrPropertyWithValue("timeMicros", 7L);
         assertThat(ShardCodec.decodeReply(Arrays.copyOf(locked, locked.length - Long.BYTES), lock))
                 .hasFieldOrPropertyWithValue("timeMicros", 0L);
+
+        byte[] recovered = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7, 2))
+                .bytes();
+        assertThat(HexFormat.of().formatHex(recovered))
+                .isEqualTo(HexFormat.of().formatHex(locked) + "0200000000000000");
+        assertThat(ShardCodec.decodeReply(recovered, lock)).hasFieldOrPropertyWithValue("lostEnd", 2L);
     }
 
     @Test

@@ -17,6 +17,7 @@ import dev.varve.replication.node.LostShards.Rebirth;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.engine.LostRevisions;
 import dev.varve.storage.engine.StagedStore;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.Founding;
@@ -150,6 +151,21 @@ class LostShardsTest {
                     .isEqualTo(NOW_MICROS);
             assertThat(state.log().firstIndex()).isEqualTo(state.log().lastIndex());
             assertThat(state.settledRevision()).isLessThan(NOW_MICROS);
+        }
+    }
+
+    @Test
+    void aReaderCannotResumeBetweenTheArchiveAndTheRestore() throws IOException {
+        enter(new Rebirth(SPLIT, ROOT, 2, 1), ClusterLevel.VERSION_0_7);
+        enter(new Rebirth(UPPER, null, 1, 0), ClusterLevel.VERSION_0_7);
+        for (int shard : List.of(1, 2)) {
+            try (Store store = open(shard)) {
+                assertThatThrownBy(() -> store.changes(NOW_MICROS - 2)).hasMessageContaining("may have been lost");
+                assertThat(LostRevisions.contain(store.state(), NOW_MICROS - 2)).isTrue();
+                assertThat(LostRevisions.contain(store.state(), store.revision()))
+                        .isFalse();
+                store.changes(store.revision()).close();
+            }
         }
     }
 

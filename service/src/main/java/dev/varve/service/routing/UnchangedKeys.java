@@ -13,6 +13,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.engine.LostRevisions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -138,6 +139,9 @@ final class UnchangedKeys {
     /** @param live hides the keys that have expired */
     private static boolean holds(Reading reading, StoredKeys live, Unchanged condition) {
         reading.requireTime();
+        if (LostRevisions.contain(reading.store.state(), condition.revision())) {
+            return false;
+        }
         Stored found = live.find(condition.key(), false);
         if (found != null) {
             return found.revision() <= condition.revision();

@@ -81,6 +81,16 @@ public final class RevisionGaps {
                 : new RevisionFrame(Math.max(gap.end() + 1, usual.leastRevision()), usual.settledLimit());
     }
 
+    /** Adds an empty gap to a write whose revision exceeds an end, unless the {@link #end} is that high already. */
+    public void raiseEnd(long end, FrameEncoder frames) {
+        if (end > end()) {
+            long recovery = byEnd.isEmpty()
+                    ? RevisionGap.RESTART
+                    : byEnd.lastEntry().getValue().recovery();
+            var _ = record(new RevisionGap(end, end, recovery), null, frames, false);
+        }
+    }
+
     /** Returns whether a gap has been applied. */
     public boolean has(RevisionGap gap) {
         return byEnd.containsKey(gap.end());
@@ -90,6 +100,12 @@ public final class RevisionGaps {
     public boolean endsWith(long recovery) {
         Map.Entry<Long, RevisionGap> newest = byEnd.lastEntry();
         return newest != null && newest.getValue().recovery() == recovery;
+    }
+
+    /** Returns the end of the newest gap, or 0. */
+    public long end() {
+        Map.Entry<Long, RevisionGap> newest = byEnd.lastEntry();
+        return newest == null ? 0 : newest.getKey();
     }
 
     /** Returns the newest gap that has a revision, or null. The gaps of a shard may overlap. */
