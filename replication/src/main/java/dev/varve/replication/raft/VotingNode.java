@@ -292,7 +292,8 @@ abstract class VotingNode extends NodeImpl {
     }
 
     /**
-     * Notes that a voter's log is not ahead. Returns the other voters if that holds for all of them, and otherwise none.
+     * Notes that a voter's log is not ahead. Returns the other voters if that holds for all of them, and otherwise
+     * none.
      */
     private Set<PeerId> unanimousWith(PeerId voter, long term) {
         writeLock.lock();

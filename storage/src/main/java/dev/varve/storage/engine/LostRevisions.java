@@ -5,8 +5,8 @@ import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.RevisionGap;
 
 /**
- * Tells whether a store may have lost the write of a revision: by its {@linkplain RevisionGap gaps}, and by the gap that
- * a recovered shard has yet to apply. No method blocks, and any thread may ask.
+ * Tells whether a store may have lost the write of a revision: by its {@linkplain RevisionGap gaps}, and by the gap
+ * that a recovered shard has yet to apply. No method blocks, and any thread may ask.
  */
 public final class LostRevisions {
 
