@@ -14,11 +14,8 @@ import dev.varve.storage.log.ValueSegmentInfo;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -278,10 +275,14 @@ public record ManifestState(
         private final StoreId storeId;
         private ManifestEdit.Identity identity;
         private int nextFileCount;
-        private final Set<Long> segments;
-        private final Map<Long, ValueSegmentInfo> values = new LinkedHashMap<>();
-        private final Map<Long, TableInfo> tables = new LinkedHashMap<>();
+        private final EditedList<Long> segments;
+        private final EditedList<ValueSegmentInfo> values;
+        private final EditedList<TableInfo> tables;
         private final Map<Long, Integer> levels;
+
+        /** The new levels of tables. A removed table has level 0. */
+        private final Map<Long, Integer> moves = new HashMap<>();
+
         private final LiveBytes.Sum liveBytes;
         private @Nullable ReplayStart replayStart;
         private ManifestEdit.@Nullable Closed closed;
@@ -296,10 +297,10 @@ public record ManifestState(
             this.storeId = begin.storeId;
             this.identity = begin.identity;
             this.nextFileCount = begin.nextFileCount;
-            this.segments = new LinkedHashSet<>(begin.segments);
-            begin.values.forEach(segment -> values.put(segment.id(), segment));
-            begin.tables.forEach(table -> tables.put(table.id(), table));
-            this.levels = new HashMap<>(begin.levels);
+            this.segments = new EditedList<>(begin.segments, Long::longValue);
+            this.values = new EditedList<>(begin.values, ValueSegmentInfo::id);
+            this.tables = new EditedList<>(begin.tables, TableInfo::id);
+            this.levels = begin.levels;
             this.liveBytes = new LiveBytes.Sum(begin.liveBytes);
             this.replayStart = begin.replayStart;
             this.closed = begin.closed;
@@ -327,21 +328,21 @@ public record ManifestState(
                 }
                 case ManifestEdit.SegmentRemoved removed -> segments.remove(removed.id());
                 case ManifestEdit.ValueSegmentAdded added -> {
-                    values.put(added.segment().id(), added.segment());
+                    values.add(added.segment());
                     named(added.segment().id());
                 }
                 case ManifestEdit.ValueSegmentRemoved removed -> values.remove(removed.id());
                 case ManifestEdit.TableAdded added -> {
-                    tables.put(added.table().id(), added.table());
+                    tables.add(added.table());
                     liveBytes.list(added.table().id(), added.segments());
                     named(added.table().id());
                 }
                 case ManifestEdit.LiveBytesChanged changed -> liveBytes.add(changed.differences());
                 case ManifestEdit.Continued _ -> isContinued = true;
-                case ManifestEdit.TableMoved moved -> move(moved.id(), moved.level());
+                case ManifestEdit.TableMoved moved -> moves.put(moved.id(), moved.level());
                 case ManifestEdit.TableRemoved removed -> {
                     tables.remove(removed.id());
-                    levels.remove(removed.id());
+                    moves.put(removed.id(), 0);
                     liveBytes.list(removed.id(), null);
                 }
                 case ManifestEdit.Checkpointed made -> replayStart = made.checkpoint();
@@ -368,12 +369,10 @@ public record ManifestState(
             }
         }
 
-        private void move(long id, int level) {
-            if (level == 0) {
-                levels.remove(id);
-            } else {
-                levels.put(id, level);
-            }
+        private Map<Long, Integer> movedLevels() {
+            Map<Long, Integer> moved = new HashMap<>(levels);
+            moves.forEach((id, level) -> moved.compute(id, (_, _) -> level == 0 ? null : level));
+            return Map.copyOf(moved);
         }
 
         ManifestState state() {
@@ -381,10 +380,10 @@ public record ManifestState(
                     storeId,
                     identity,
                     nextFileCount,
-                    List.copyOf(segments),
-                    List.copyOf(values.values()),
-                    List.copyOf(tables.values()),
-                    Map.copyOf(levels),
+                    segments.build(),
+                    values.build(),
+                    tables.build(),
+                    moves.isEmpty() ? levels : movedLevels(),
                     liveBytes.build(),
                     replayStart,
                     closed,

@@ -12,6 +12,7 @@ import dev.varve.storage.manifest.ManifestState;
 import dev.varve.storage.manifest.ReplayStart;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -113,14 +114,17 @@ final class LogCheckpoints {
      * The segments that may be dropped once no table points to them. These are log segments before the checkpoint and
      * before the entries that are kept for other members or for readers, and value segments that the manifest lists.
      * Other value segments are still being written.
+     *
+     * @param isWanted tests the id of a segment
      */
-    Stream<Segment> droppable(ReplayStart checkpoint) {
+    Stream<Segment> droppable(ReplayStart checkpoint, LongPredicate isWanted) {
         Segment begin = log.segments().find(checkpoint.segmentId());
         int limit = begin == null ? 0 : begin.number();
         int oldest = log.oldestEntrySegment();
         int below = oldest < 0 ? limit : Math.min(limit, oldest);
         ManifestState state = manifest.state();
         return Stream.concat(state.segments().stream(), state.values().stream().map(ValueSegmentInfo::id))
+                .filter(isWanted::test)
                 .map(id -> log.segments().find(id.longValue()))
                 .filter(segment -> segment != null && (!segment.isLog() || segment.number() < below));
     }

@@ -360,10 +360,8 @@ public final class VersionEditor {
         try {
             ReplayStart last = checkpoints.last();
             ReplayStart checkpoint = checkpoints.behindSeal(last);
-            List<Segment> obsolete = checkpoints
-                    .droppable(checkpoint)
-                    .filter(segment -> confirmed.contains(segment.id()))
-                    .toList();
+            List<Segment> obsolete =
+                    checkpoints.droppable(checkpoint, confirmed::contains).toList();
             if (!obsolete.isEmpty() || (occasion == Release.SEALED && checkpoint.segmentId() != last.segmentId())) {
                 List<ManifestEdit> edits = new ArrayList<>(List.of(new ManifestEdit.Checkpointed(checkpoint)));
                 if (keepsLog && !checkpoints.addLogBegin(edits, checkpoint)) {
@@ -390,8 +388,7 @@ public final class VersionEditor {
         try {
             SegmentBytes live = manifest.state().liveBytes().bySegment();
             candidates = checkpoints
-                    .droppable(checkpoints.behindSeal(checkpoints.last()))
-                    .filter(segment -> live.bytesIn(segment.id()) == 0)
+                    .droppable(checkpoints.behindSeal(checkpoints.last()), id -> live.bytesIn(id) == 0)
                     .toList();
             if (candidates.isEmpty()) {
                 return Set.of();
@@ -442,7 +439,7 @@ public final class VersionEditor {
             return new Files(
                     versions.tables(),
                     manifest.state(),
-                    checkpoints.droppable(checkpoints.last()).toList());
+                    checkpoints.droppable(checkpoints.last(), _ -> true).toList());
         } finally {
             lock.unlock();
         }
