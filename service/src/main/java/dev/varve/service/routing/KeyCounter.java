@@ -164,7 +164,7 @@ final class KeyCounter {
                 tallies.computeIfAbsent(new Subject(ranges, exactKeys), subject -> new Shared(reading, subject));
         if (tallies.size()
                 > TALLIES_MAX + SHARD_TALLIES * store.state().resources().shardStores()) {
-            tallies.pollFirstEntry();
+            tallies.pollFirstEntry().getValue().isDropped = true;
         }
         return shared;
     }
@@ -188,6 +188,10 @@ final class KeyCounter {
         volatile KeyCount last = KeyCount.NONE;
         volatile KeySpread spread = KeySpread.UNKNOWN;
         volatile boolean isLarge;
+
+        /** True if no later request can find this tally. */
+        volatile boolean isDropped;
+
         private final boolean hasSpread;
 
         /** Used by one turn at a time. */
@@ -276,7 +280,9 @@ final class KeyCounter {
             isLarge = tally.sizeBytes() > Tally.SMALL_BYTES / 2;
             if (count == null) {
                 dismissLate();
-                schedule(tenant, false);
+                if (!isDropped || !stopIfUnwanted()) {
+                    schedule(tenant, false);
+                }
                 return;
             }
             last = count;
@@ -292,6 +298,15 @@ final class KeyCounter {
             if (next != null) {
                 schedule(next, true);
             }
+        }
+
+        private synchronized boolean stopIfUnwanted() {
+            boolean isUnwanted = served.isEmpty() && waiting.isEmpty() && updates.isEmpty();
+            if (isUnwanted) {
+                tally.abandon();
+                isRunning = false;
+            }
+            return isUnwanted;
         }
 
         /** Returns the memory that each large tally may take. */

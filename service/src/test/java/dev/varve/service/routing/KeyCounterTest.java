@@ -444,7 +444,7 @@ class KeyCounterTest {
         assertThatThrownBy(this::count).isInstanceOf(StoreException.class);
     }
 
-    private final class Reader extends Request implements CountsReader {
+    private class Reader extends Request implements CountsReader {
         final boolean needsNew;
         boolean isOld;
 
@@ -511,6 +511,35 @@ class KeyCounterTest {
             disk.remove().run();
         }
         assertThat(readers).allMatch(reader -> reader.answer.equals("1000"));
+    }
+
+    @Test
+    void onlyALimitedNumberOfCountsOutlastTheirRequests() {
+        long[] nanos = {served.nanos()};
+        Deque<Runnable> turns = new ArrayDeque<>();
+        ReadPool pool = new ReadPool(turns::add, 1000);
+        KeyCounter counter = new KeyCounter(pool, () -> nanos[0] += 10_000_000);
+        change(0, 3000, _ -> Action.PUT);
+        for (int i = 0; i < 200; i++) {
+            KeyRange range = new KeyRange(key(i), null);
+            Reader reader = new Reader(true) {
+                @Override
+                public List<List<KeyRange>> ranges() {
+                    return List.of(List.of(range));
+                }
+            };
+            ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, nanos[0]);
+            counter.count(new Reading(caller, served.replica(), pool, terms, reader), reader, () -> {});
+        }
+
+        for (int i = turns.size(); i > 0; i--) {
+            turns.remove().run();
+        }
+
+        assertThat(turns).hasSize(64);
+        while (!turns.isEmpty() || !disk.isEmpty()) {
+            (turns.isEmpty() ? disk : turns).remove().run();
+        }
     }
 
     @Test
