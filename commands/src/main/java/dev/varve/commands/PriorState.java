@@ -702,9 +702,12 @@ final class PriorState extends RunMemory {
         hold(readBytes);
     }
 
-    /** Notes that the run publishes. The name of the channel counts as a key, whose shard gets the message. */
+    /**
+     * Notes that the run publishes. With shards, the name of the channel counts as a key. So its shard gets the
+     * message, behind those of writes across shards that have been answered, but have not finished there.
+     */
     void publishes(byte[] channel) {
-        if (isForeign(channel)) {
+        if (foreign != null) {
             var _ = key(channel, Need.VERSION);
         }
     }

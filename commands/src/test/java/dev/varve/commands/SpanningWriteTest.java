@@ -271,6 +271,19 @@ class SpanningWriteTest {
     }
 
     @Test
+    void aMessageDoesNotOvertakeAnAnsweredOneThatAwaitsItsFinish() {
+        cluster.dropped = (_, request) -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask;
+        run("a", view -> view.publish(bytes("news"), bytes("1"), false, 0));
+        Script next = new Script("m", view -> view.publish(bytes("news"), bytes("2"), false, 0));
+        send(new Write().add(next).command(Sender.ANONYMOUS));
+        cluster.runFor(20);
+        cluster.dropped = (_, _) -> false;
+        cluster.runFor(3000);
+
+        assertThat(leader(2).store.events).containsExactly("news=1", "news=2");
+    }
+
+    @Test
     void aDeadlineRowGoesWithItsKeyAndTheKeyExpiresBeforeItIsReplaced() {
         run("a", view -> {
             view.put(bytes("a"), bytes("a"), 0);
@@ -1320,12 +1333,12 @@ class SpanningWriteTest {
             @Override
             public Result apply(KeyView view) {
                 view.spend(20_000);
-                view.publish(bytes("e"), bytes("1"), false, 0);
                 if (splits[0]) {
                     splits[0] = false;
                     cluster.split(bytes("d"), () -> {});
                     cluster.runFor(200);
                 }
+                view.publish(bytes("e"), bytes("1"), false, 0);
                 return Result.of(true);
             }
         };

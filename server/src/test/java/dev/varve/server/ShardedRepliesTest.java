@@ -34,13 +34,28 @@ class ShardedRepliesTest {
 
     private static String waitAfterWrites(RedisSocket client, String timeout) throws IOException {
         for (String key : List.of("a", "h")) {
-            String reply;
-            do { // A shard may be electing its leader.
-                reply = client.call("SET", key, "1");
-            } while (reply.matches("-(LOADING|UNKNOWN).*"));
-            assertThat(reply).isEqualTo("+OK");
+            assertThat(callUntilLed(client, "SET", key, "1")).isEqualTo("+OK");
         }
         return client.call("WAIT", "2", timeout);
+    }
+
+    /** A shard may be electing its leader. */
+    private static String callUntilLed(RedisSocket client, String... words) throws IOException {
+        String reply;
+        do {
+            reply = client.call(words);
+        } while (reply.matches("-(LOADING|UNKNOWN).*"));
+        return reply;
+    }
+
+    @Test
+    void aChannelMayHaveTheEmptyAndTheLongestName(@TempDir Path directory) throws IOException {
+        try (ShardedCluster cluster = ShardedCluster.start(directory, 3, "g");
+                RedisSocket client = cluster.redis("a")) {
+            for (String channel : List.of("", "x".repeat(4096))) {
+                assertThat(callUntilLed(client, "PUBLISH", channel, "m")).isEqualTo(":0");
+            }
+        }
     }
 
     @Test
