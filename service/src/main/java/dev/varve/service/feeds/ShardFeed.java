@@ -121,6 +121,11 @@ public final class ShardFeed implements AutoCloseable {
         return part;
     }
 
+    /** Returns whether this feed has all keys, and shows their writes in the order of their commit revisions. */
+    public boolean isWholeLog() {
+        return shard == Descriptor.ROOT && keys.equals(KeyRange.all());
+    }
+
     /** Returns whether only some records of a large write were shown. */
     public boolean isWithinWrite() {
         return part != 0;

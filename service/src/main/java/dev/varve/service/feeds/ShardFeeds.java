@@ -158,7 +158,7 @@ public final class ShardFeeds implements AutoCloseable {
     }
 
     /** Adds feeds for all shards that have keys of a range, as far as these have none. */
-    public void addShards(KeyRange keys, long position) {
+    void addShards(KeyRange keys, long position) {
         List<ShardFeed> present = overlapping(keys);
         if (present.size() == 1
                 && Descriptor.intersection(keys, present.getFirst().keys()).equals(keys)) {
@@ -197,7 +197,7 @@ public final class ShardFeeds implements AutoCloseable {
     }
 
     /** Closes the feeds that have nothing which the reader needs. */
-    public void keepWanted() {
+    void keepWanted() {
         Set<ShardFeed> unneeded = new HashSet<>(all);
         for (Iterator<KeyRange> each = wanted.get().iterator(); !unneeded.isEmpty() && each.hasNext(); ) {
             overlapping(each.next()).forEach(unneeded::remove);
@@ -266,7 +266,7 @@ public final class ShardFeeds implements AutoCloseable {
      *
      * @return false if there is none
      */
-    public boolean await(Duration timeout) throws InterruptedException {
+    boolean await(Duration timeout) throws InterruptedException {
         return all.getFirst().await(timeout);
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.service.feeds;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
@@ -172,7 +173,7 @@ public final class ShardLogs {
     }
 
     /** Returns the judge of one reader's silences, with the limit that it has at the default election timeout. */
-    public Silence silence(Duration usual) {
+    Silence silence(Duration usual) {
         return new Silence(usual, host == null ? 0 : host.electionMillis());
     }
 
@@ -180,7 +181,7 @@ public final class ShardLogs {
      * Returns whether a split, merge or move may keep a shard from answering now. The source of a merge may stay frozen
      * after its job. A node that has lost the root's leader does not know the jobs, and may be cut off.
      */
-    public boolean isHeldByJob(int shard) {
+    boolean isHeldByJob(int shard) {
         ShardReplica root = host == null ? null : host.replica(Descriptor.ROOT);
         if (root == null || !root.isServing()) {
             return false;
@@ -190,7 +191,7 @@ public final class ShardLogs {
     }
 
     /** Removes the entries of gone shards from a concurrent map, from now on. */
-    public void forgetGoneIn(Map<Integer, ?> byShard) {
+    void forgetGoneIn(Map<Integer, ?> byShard) {
         if (host != null) {
             shards.onChange(() -> byShard.keySet().removeIf(this::isGone));
         }
@@ -337,6 +338,30 @@ public final class ShardLogs {
      * @param then receives the shards, or none and the failure; on any thread
      */
     public void confirm(
+            List<KeyRange> keys, long deadlineNanos, BiConsumer<List<Confirmed>, @Nullable ServiceException> then) {
+        if (isSharded()) {
+            confirmInShards(keys, deadlineNanos, then);
+            return;
+        }
+        Replica root = served.replica();
+        root.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+            long revision = root.store().revision();
+            if (isSharded()) {
+                confirmInShards(keys, deadlineNanos, then);
+            } else if (failure == null) {
+                then.accept(List.of(new Confirmed(revision, Descriptor.UNSHARDED)), null);
+            } else {
+                then.accept(List.of(), ServiceException.of(failure));
+            }
+        });
+    }
+
+    /** Returns the ranges by which a reader follows some keys. One log needs no list of them. */
+    List<KeyRange> toFollow(Supplier<List<KeyRange>> keys) {
+        return isSharded() ? keys.get() : List.of(KeyRange.all());
+    }
+
+    private void confirmInShards(
             List<KeyRange> keys, long deadlineNanos, BiConsumer<List<Confirmed>, @Nullable ServiceException> then) {
         Map<Integer, Descriptor> asked = new TreeMap<>();
         keys.forEach(range -> shardsIn(range).forEach(shard -> asked.put(shard.id(), shard)));

@@ -8,10 +8,12 @@ import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFollower;
+import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.service.waits.Topics.Topic;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.WriteVisitor;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -38,7 +40,6 @@ public final class Channels implements AutoCloseable {
     /** The most that the different patterns of one feed may weigh. As much again is kept for feeds with few. */
     private static final int WEIGHT_MAX = 32 << 10;
 
-    private final ShardLogs logs;
     private final WaitingMemory memory;
     private final LogFollower follower;
     private final Topics topics;
@@ -75,10 +76,14 @@ public final class Channels implements AutoCloseable {
 
     /** @param databases the number of Redis databases, by which notifications name keys */
     public Channels(ShardLogs logs, WaitingMemory memory, int databases) {
-        this.logs = logs;
         this.memory = memory;
         this.topics = new Topics(name -> logs.served().users().known().named(name));
-        this.follower = new LogFollower("varve-channels", logs, Interest.Kind.MESSAGES, new Published());
+        this.follower = new LogFollower(
+                "varve-channels",
+                logs,
+                new LeaderContact(logs, Waits.PATIENCE),
+                Interest.Kind.MESSAGES,
+                new Published());
         this.feeds = new Feeds(topics, new EventMemory(logs.allocator()), databases, follower, this::disconnect);
     }
 
@@ -228,9 +233,7 @@ public final class Channels implements AutoCloseable {
                 if (!held.containsKey(name)) {
                     Topic topic = topics.add(user, kind, name);
                     target.add(topic);
-                    if (logs.isSharded()) {
-                        topic.keys().forEach(follower.feeds()::want);
-                    }
+                    topic.keys().forEach(follower.feeds()::want);
                     held.put(topic.name, new Subscription(topic, user, tenant));
                 }
                 counts[i] = held.size();
@@ -393,8 +396,8 @@ public final class Channels implements AutoCloseable {
     private final class Published implements LogFollower.Listener {
 
         @Override
-        public WriteVisitor visitor() {
-            return feeds.router();
+        public boolean next(ShardFeed feed) {
+            return feed.next(feeds.router());
         }
 
         @Override

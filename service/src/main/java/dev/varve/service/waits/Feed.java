@@ -1,6 +1,7 @@
 package dev.varve.service.waits;
 
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.service.feeds.LogFollower;
 import dev.varve.service.waits.EventMemory.Charge;
 import dev.varve.service.waits.Topics.Topic;
 import java.util.ArrayDeque;

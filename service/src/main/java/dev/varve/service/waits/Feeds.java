@@ -5,6 +5,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Audience;
 import dev.varve.redis.Publication;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.LogFollower;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardFeeds;
 import dev.varve.service.waits.Feed.Event;

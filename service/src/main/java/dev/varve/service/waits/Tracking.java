@@ -6,6 +6,9 @@ import dev.varve.redis.Database;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFollower;
+import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -112,7 +115,8 @@ public final class Tracking implements AutoCloseable {
         this.logs = logs;
         this.memory = memory;
         this.databases = databases;
-        this.follower = new LogFollower("varve-tracking", logs, Interest.Kind.KEYS, new Changes());
+        this.follower = new LogFollower(
+                "varve-tracking", logs, new LeaderContact(logs, Waits.PATIENCE), Interest.Kind.KEYS, new Changes());
     }
 
     /** The number of clients with a tracker. */
@@ -467,8 +471,8 @@ public final class Tracking implements AutoCloseable {
         public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
 
         @Override
-        public WriteVisitor visitor() {
-            return this;
+        public boolean next(ShardFeed feed) {
+            return feed.next(this);
         }
 
         @Override

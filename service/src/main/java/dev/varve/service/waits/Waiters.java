@@ -6,6 +6,8 @@ import dev.varve.redis.Demand;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFollower;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.KeyRange;
@@ -66,6 +68,7 @@ public final class Waiters implements AutoCloseable {
     private final ShardLogs logs;
     private final KeyLooks looks;
     private final WaitingMemory memory;
+    private final LeaderContact leaders;
     private final LogFollower follower;
     private final AtomicInteger blocked = new AtomicInteger();
 
@@ -188,7 +191,8 @@ public final class Waiters implements AutoCloseable {
     public Waiters(ShardLogs logs, LocalKeys keys, WaitingMemory memory) {
         this.logs = logs;
         this.memory = memory;
-        this.follower = new LogFollower("varve-blocked", logs, Interest.Kind.KEYS, new Changed());
+        this.leaders = new LeaderContact(logs, Waits.PATIENCE);
+        this.follower = new LogFollower("varve-blocked", logs, leaders, Interest.Kind.KEYS, new Changed());
         this.looks = new KeyLooks(logs, keys, follower::execute);
     }
 
@@ -222,10 +226,8 @@ public final class Waiters implements AutoCloseable {
                 due.add(line);
             }
         }
-        if (logs.isSharded()) {
-            wait.keys().forEach(follower::follow);
-        }
-        wait.lookUntilNanos = logs.nanos() + follower.silenceNanosMax();
+        wait.keys().forEach(follower::follow);
+        wait.lookUntilNanos = logs.nanos() + leaders.limitNanos();
         afterServing.add(() -> confirm(wait));
     }
 
@@ -363,7 +365,7 @@ public final class Waiters implements AutoCloseable {
         if (!wait.asleep || (wait.begun && !wait.expired)) {
             return;
         }
-        follower.whenCurrent(wait::keys, wait.expired ? CONFIRMATION_NANOS : follower.silenceNanosMax(), failure -> {
+        follower.whenCurrent(wait::keys, wait.expired ? CONFIRMATION_NANOS : leaders.limitNanos(), failure -> {
             if (failure == null) {
                 afterServing.add(() -> settle(wait));
             } else {
@@ -504,8 +506,8 @@ public final class Waiters implements AutoCloseable {
         private int ranges;
 
         @Override
-        public WriteVisitor visitor() {
-            return this;
+        public boolean next(ShardFeed feed) {
+            return feed.next(this);
         }
 
         @Override

@@ -3,7 +3,9 @@ package dev.varve.service.waits;
 import dev.varve.service.AuditLog;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.admin.Questions;
+import dev.varve.service.feeds.LeaderContact;
 import dev.varve.service.feeds.ShardLogs;
+import java.time.Duration;
 
 /** The blocked commands, the subscribers and the caching clients of a node, and the memory that they share. */
 public record Waits(
@@ -14,6 +16,9 @@ public record Waits(
         ShardCopies copies,
         WaitingMemory memory)
         implements AutoCloseable {
+
+    /** How long a client waits on a node that has no leader; see {@link LeaderContact}. */
+    static final Duration PATIENCE = Duration.ofSeconds(10);
 
     /**
      * Creates all parts.

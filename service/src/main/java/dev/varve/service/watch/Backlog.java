@@ -44,6 +44,9 @@ final class Backlog implements AutoCloseable {
     /** The memory for writes that are not settled, if the node can spare it. Otherwise it is that of one line. */
     private static final int MERGE_BYTES = 256 << 10;
 
+    /** A watch that must read more writes of the root would get too many others while it joins. */
+    private static final int NEAR_WRITES = 4096;
+
     /** A feed that is less behind the cluster time is as good as at its end. Revisions of shards are microseconds. */
     private static final long NEAR_MICROS = TimeUnit.SECONDS.toMicros(1);
 
@@ -406,7 +409,7 @@ final class Backlog implements AutoCloseable {
     boolean fetch(long wanted) {
         if (values != null && values.isReading()) {
             return true;
-        } else if (!dry || !logs.isSharded()) {
+        } else if (!dry || feeds.needsAwait()) {
             return false;
         }
         dry = false;
@@ -423,8 +426,9 @@ final class Backlog implements AutoCloseable {
 
     /** Returns whether the last call has read about all that there is. */
     boolean hasCaughtUp() {
-        if (!logs.isSharded()) {
-            return true;
+        ShardFeed root = root();
+        if (root != null) {
+            return root.end() - root.position() <= NEAR_WRITES;
         }
         long near = logs.served().replica().timeMicros() - NEAR_MICROS;
         return dry && feeds.all().stream().allMatch(feed -> feed.isAtEnd() || feed.position() > near);

@@ -35,6 +35,9 @@ public final class Watch {
     /** A client that takes no line for this time holds nothing, so that the store can free space. */
     private static final long STALL_NANOS_MAX = TimeUnit.MINUTES.toNanos(5);
 
+    /** Stands for {@link #readUntil} until the feeder has admitted the watch. */
+    private static final long UNKNOWN = Long.MAX_VALUE;
+
     private final Watches all;
     private final Watcher watcher;
     private final byte[] prefix;
@@ -181,8 +184,8 @@ public final class Watch {
     }
 
     /**
-     * Returns whether {@link #next} would find nothing now, because the watch needs another node or the value of a
-     * chunked string, or a shard must settle a write. {@link Watcher#behind} is then called when it may go on.
+     * Returns whether {@link #next} would find nothing now, because the watch needs its admission, another node or the
+     * value of a chunked string, or a shard must settle a write. {@link Watcher#behind} is then called when it may go on.
      */
     public boolean waits() {
         waiting = waiting
@@ -192,7 +195,7 @@ public final class Watch {
     }
 
     private boolean isAdmitting() {
-        return state == State.JOINING && readUntil == WatchFeeder.LATER;
+        return state == State.JOINING && readUntil == UNKNOWN;
     }
 
     /** Runs a task on the thread of the watcher. For any thread. */
@@ -221,8 +224,9 @@ public final class Watch {
             return false;
         }
         if (state == State.BEHIND && !readsFirst && position >= behindUntil) {
-            readUntil = all.join(this, ++ticket);
-            state = readUntil < 0 ? State.BEHIND : State.JOINING;
+            readUntil = UNKNOWN;
+            state = State.JOINING;
+            all.join(this, ++ticket);
         }
         if (state == State.JOINING && position >= readUntil) {
             state = State.KEEPS_UP;
@@ -236,7 +240,7 @@ public final class Watch {
         return state == State.KEEPS_UP;
     }
 
-    /** Sets the revision up to which a watch must read, after its attempt to join got {@link WatchFeeder#LATER}. */
+    /** Sets the revision up to which a watch must read by itself, as the answer to an attempt to join. */
     void admitted(long attempt, long revision) {
         if (isAdmitting() && attempt == ticket) {
             readUntil = revision;
@@ -405,7 +409,7 @@ public final class Watch {
      * @throws ServiceException of kind {@code NO_LEADER} if no leader has confirmed that for some seconds
      */
     public void checkLeader(long nowNanos) {
-        all.leader().check(keys, openedNanos, nowNanos);
+        all.checkLeader(keys, openedNanos, nowNanos);
     }
 
     /** Ends the watch. */

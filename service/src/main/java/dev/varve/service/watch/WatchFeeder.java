@@ -4,13 +4,13 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFollower;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardFeeds;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.StoreException;
-import dev.varve.storage.io.OwnedThread;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -24,19 +24,20 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives each write to the watches that keep up and that it concerns. One thread reads the log once for all of them. It
- * sleeps while there are none.
+ * Gives each write to the watches that keep up and that it concerns. A {@link LogFollower} reads the logs once for all
+ * of them.
  *
- * <p>It gives out writes in rounds. A round goes up to the revision that was visible when it began. A watch that joins
- * gets the writes of all later rounds. It reads those before by itself.
+ * <p>It gives out writes in rounds, and admits the watches that join at the end of one. Such a watch gets the writes of
+ * all later rounds. It reads those before by itself.
  *
- * <p>With shards it reads the log of each shard that is watched. Each prefix has its own {@link MergedWatch} while one
- * of its writes is not settled, so a watch depends only on its own shards. This thread then also admits the watches.
+ * <p>The writes of one log are given out at once. With several logs, each prefix has its own {@link MergedWatch} while
+ * one of its writes is not settled, so a watch depends only on the logs of its own keys.
  *
  * <p>It loads no large value, and so needs no account. The watches of a large write read it by themselves, when they
  * have the memory.
@@ -44,19 +45,13 @@ import org.slf4j.LoggerFactory;
  * <p>While several tenants watch, each may cause only so much work in one round. Its further watches then fall behind,
  * and read the log by themselves. So a flood of writes to one tenant's watches does not delay those of the others.
  */
-final class WatchFeeder implements AutoCloseable {
-
-    /** The answer to a joining watch that learns later how far it must read. */
-    static final long LATER = Long.MAX_VALUE;
+final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(WatchFeeder.class);
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(1);
 
     /** The longest wait while a write is not settled. */
-    private static final long SETTLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-
-    /** Feeds that no watch needs are closed at this interval. */
-    private static final long REVIEW_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final Duration SETTLE_WAIT = Duration.ofMillis(100);
 
     /** The memory for the writes of one prefix that are not settled. Beyond that, its watches fall behind. */
     private static final int GROUP_BYTES_MAX = 1 << 20;
@@ -72,8 +67,8 @@ final class WatchFeeder implements AutoCloseable {
     /** A watch's progress is held back by an idle shard for at most so many microseconds, which are revisions. */
     private static final long PROGRESS_MICROS = TimeUnit.SECONDS.toMicros(30);
 
-    /** Rounds are at least this far apart, so that many writes wake this thread and those of the clients only once. */
-    private static final long PAUSE_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
+    /** The pause while the threads of the clients are behind. */
+    private static final long PAUSE_NANOS = TimeUnit.MICROSECONDS.toNanos(125);
 
     /** Tasks that the threads of the clients have not run yet. Beyond that, the writes stay in the log. */
     private static final int TASKS_MAX = 16;
@@ -85,9 +80,6 @@ final class WatchFeeder implements AutoCloseable {
     private static final int WRITE_BYTES_MAX = 256 << 10;
 
     private static final int DELIVERY_BYTES = 64;
-
-    /** A watch that must read more than this would get too many others meanwhile. */
-    private static final int NEAR_WRITES = 4096;
 
     /** The work of one tenant in one round, in deliveries. */
     static final int TENANT_WORK_MAX = 64 << 10;
@@ -103,34 +95,35 @@ final class WatchFeeder implements AutoCloseable {
 
     private final RecordEvents found =
             new RecordEvents(groups::isWatched, event -> groups.forEachOf(event, skipped::add));
-    private final OwnedThread thread = new OwnedThread("varve-watch", this::run);
+    private final LogFollower follower;
     private final Semaphore tasks = new Semaphore(TASKS_MAX);
-    private boolean running;
 
-    /** The revision up to which the current round goes; negative while there is no watch. Guarded by this. */
-    private long round = -1;
-
-    /** The watches that this thread has yet to admit, with the numbers of their attempts. Guarded by this. */
+    /** The watches that are not admitted yet, with the numbers of their attempts. Guarded by this. */
     private final Map<Watch, Long> joining = new LinkedHashMap<>();
 
-    /** Without shards, everything up to this revision was given out. */
-    private volatile long delivered;
-
-    /** With shards, what was given out of each feed. */
+    /** What was given out of each feed. */
     private volatile List<Given> given = List.of();
 
-    /** The writes that are not settled. Used by the feeder's thread, like the two following fields. */
+    /** The writes that are not settled. Used by the feeder's thread, like all following fields. */
     private final Map<WatchGroups.Group, MergedWatch> unsettled = new LinkedHashMap<>();
 
     private long unsettledBytes;
-    private long reviewedNanos;
 
-    /** The next tasks, by the threads that run them. Used by the feeder's thread, like the following field. */
+    /** The feed that is being read in this round, and how much it may still add. */
+    private @Nullable ShardFeed reading;
+
+    private int recordsLeft;
+    private long unsettledBytesMax;
+
+    /** Whether its writes need not wait for those of other feeds. */
+    private boolean atOnce;
+
+    /** The next tasks, by the threads that run them. */
     private final Map<Executor, List<Delivery>> gathered = new HashMap<>();
 
     private long gatheredBytes;
 
-    /** The work that each tenant has caused in this round. Used by the feeder's thread. */
+    /** The work that each tenant has caused in this round. */
     private final Map<Tenant, long[]> work = new HashMap<>();
 
     /**
@@ -142,41 +135,15 @@ final class WatchFeeder implements AutoCloseable {
     /** The writes of some keys were given out as far as all their shards have settled them. */
     private record Given(int shard, KeyRange keys, long settled) {}
 
-    WatchFeeder(ShardLogs logs) {
+    WatchFeeder(ShardLogs logs, LeaderContact leaders) {
         this.logs = logs;
+        this.follower = new LogFollower("varve-watch", logs, leaders, Interest.Kind.CHANGES, this);
     }
 
-    /**
-     * Adds a watch, which gets all writes of later rounds.
-     *
-     * @param ticket is passed to {@link Watch#admitted}
-     * @return the revision up to which it must read the log by itself, or {@link #LATER}; -1 if that is too far, and it
-     *     was not added
-     */
-    synchronized long join(Watch watch, long ticket) {
-        if (logs.isSharded()) {
-            joining.put(watch, ticket);
-            wake();
-            return LATER;
-        }
-        if (round - watch.position() > NEAR_WRITES) {
-            return -1;
-        }
-        var _ = groups.add(watch);
-        if (round < 0) {
-            round = watch.position();
-            delivered = round;
-            wake();
-        }
-        return round;
-    }
-
-    private void wake() {
-        if (!running) {
-            running = true;
-            thread.start();
-        }
-        thread.wake();
+    /** Adds a watch at the end of a round, and then passes the ticket to {@link Watch#admitted}. */
+    synchronized void join(Watch watch, long ticket) {
+        joining.put(watch, ticket);
+        follower.execute(() -> {});
     }
 
     synchronized void leave(Watch watch) {
@@ -189,9 +156,6 @@ final class WatchFeeder implements AutoCloseable {
      * is raised, since the logs of the others would lose the position that the client resumes at.
      */
     long delivered(KeyRange keys) {
-        if (!logs.isSharded()) {
-            return delivered;
-        }
         List<Given> own =
                 given.stream().filter(feed -> feed.keys.overlaps(keys)).toList();
         long highest = own.stream().mapToLong(Given::settled).max().orElse(0);
@@ -205,90 +169,40 @@ final class WatchFeeder implements AutoCloseable {
         return groups.count();
     }
 
-    private void run() {
-        while (!thread.isStopping()) {
-            try (ShardFeeds feeds =
-                    new ShardFeeds(logs, Tenant.SYSTEM, Interest.Kind.CHANGES, groups::keys, thread::wake)) {
-                if (begin(feeds)) {
-                    feed(feeds);
-                } else {
-                    thread.await(Long.MAX_VALUE);
-                }
-            } catch (InterruptedException | RuntimeException | Error e) {
-                drop(KeyRange.all(), e);
-            }
-            given = List.of();
-            unsettled.clear();
-            unsettledBytes = 0;
-        }
+    @Override
+    public synchronized boolean hasClients() {
+        return groups.count() > 0 || !joining.isEmpty();
     }
 
-    private synchronized boolean begin(ShardFeeds feeds) {
-        if (hasWatches() && round >= 0) {
-            feeds.add(Descriptor.ROOT, KeyRange.all(), round);
-        }
-        return hasWatches();
+    @Override
+    public Stream<KeyRange> keys() {
+        return groups.keys();
     }
 
-    private synchronized boolean hasWatches() {
-        boolean has = groups.count() > 0 || !joining.isEmpty();
-        round = has ? round : -1;
-        return has;
+    @Override
+    public Duration longestWait() {
+        return unsettled.isEmpty() ? LONGEST_WAIT : SETTLE_WAIT;
     }
 
-    private void feed(ShardFeeds feeds) throws InterruptedException {
-        reviewedNanos = logs.nanos();
-        while (!thread.isStopping() && hasWatches()) {
-            if (logs.isSharded()) {
-                admit(feeds);
-            }
-            boolean busy = false;
-            for (ShardFeed feed : feeds.all()) {
-                try {
-                    busy |= read(feed);
-                } catch (StoreException | ServiceException e) { // Each watch finds out by itself.
-                    feed.close();
-                    drop(feed.keys(), e);
-                }
-            }
-            if (feeds.all().isEmpty()) {
-                return;
-            }
-            endRound(feeds);
-            if (busy) {
-                thread.pause(PAUSE_NANOS);
-            } else if (feeds.needsAwait()) {
-                var _ = feeds.await(LONGEST_WAIT);
-            } else {
-                feeds.pause();
-                thread.await(unsettled.isEmpty() ? LONGEST_WAIT.toNanos() : SETTLE_WAIT_NANOS);
-            }
-        }
-    }
+    /** Each watch checks its leaders by itself, since it must do so also while it is behind. */
+    @Override
+    public void cutOff(KeyRange keys, ServiceException failure) {}
 
-    private void endRound(ShardFeeds feeds) {
-        if (!unsettled.isEmpty()) {
+    @Override
+    public void roundEnded() {
+        ShardFeeds feeds = follower.feeds();
+        reading = null;
+        try {
             unsettled.entrySet().removeIf(each -> release(each.getKey(), each.getValue(), feeds));
+            sendAll();
+            admit(feeds);
+        } catch (RuntimeException | Error e) { // A write may have been lost on its way to any watch.
+            logger.error("The watches read the log by themselves after an unexpected error", e);
+            skipped(KeyRange.all());
+            unsettled.clear();
         }
-        sendAll();
+        unsettledBytes = unsettled.isEmpty() ? 0 : unsettledBytes;
         work.clear();
-        long position = feeds.all().getFirst().position();
-        if (!logs.isSharded()) {
-            delivered = position;
-            return;
-        }
-        if (logs.nanos() - reviewedNanos > REVIEW_NANOS) {
-            reviewedNanos = logs.nanos();
-            feeds.keepWanted();
-        }
-        publish(feeds);
-        feeds.fetch();
-    }
-
-    private void publish(ShardFeeds feeds) {
-        given = feeds.all().stream()
-                .map(feed -> new Given(feed.shard(), feed.keys(), feed.settled()))
-                .toList();
     }
 
     /** Gives the watches that join their feeds, and reports which writes they must read themselves. */
@@ -301,57 +215,51 @@ final class WatchFeeder implements AutoCloseable {
             });
             joining.clear();
         }
-        if (!answers.isEmpty()) {
-            publish(feeds);
-            answers.forEach(Runnable::run);
-        }
+        given = feeds.all().stream()
+                .map(feed -> new Given(feed.shard(), feed.keys(), feed.settled()))
+                .toList();
+        answers.forEach(Runnable::run);
     }
 
     private long admit(Watch watch, ShardFeeds feeds) {
         boolean isFirst = groups.of(watch.prefix()) == null;
         WatchGroups.Group group = groups.add(watch);
         if (isFirst) {
-            feeds.addShards(group.keys(), watch.position());
-            feeds.want(group.keys());
+            follower.follow(group.keys(), watch.position());
             // No commit revision is above the revision of its write.
             feeds.overlapping(group.keys()).forEach(feed -> group.from = Math.max(group.from, feed.revision()));
         }
         return Math.max(group.from, feeds.settled(group.keys()));
     }
 
-    /** Takes the new writes of a feed, and returns whether there were any. */
-    private boolean read(ShardFeed feed) {
-        // The root's log is in order, so its writes need not wait unless there are other feeds.
-        boolean atOnce = feed.shard() == Descriptor.ROOT && feed.keys().equals(KeyRange.all());
-        feed.refresh();
-        if (atOnce) {
-            synchronized (this) {
-                round = Math.max(round, feed.end());
-            }
+    @Override
+    public boolean next(ShardFeed feed) {
+        if (!feed.equals(reading)) {
+            reading = feed;
+            atOnce = feed.isWholeLog();
+            recordsLeft = RECORDS_MAX;
+            unsettledBytesMax = unsettledBytes + FEED_BYTES_MAX;
         }
-        long bytesMax = unsettledBytes + FEED_BYTES_MAX;
-        int records = 0;
-        skipped.clear(); // Left by a record that has failed.
-        while ((atOnce || (records < RECORDS_MAX && unsettledBytes < bytesMax)) && found.read(feed, WRITE_BYTES_MAX)) {
-            records = Math.min(RECORDS_MAX, records + 1);
-            if (found.hasSkipped()) {
-                skipped.stream()
-                        .filter(group -> feed.commitRevision() > group.from)
-                        .forEach(group -> leaveAll(group, feed.commitRevision()));
-                skipped.clear();
-            }
-            List<Event> events = found.take();
-            if (!events.isEmpty()) {
-                groups.forEach(events, group -> add(group, feed, events, atOnce));
-            }
-            if (gatheredBytes > TASK_BYTES_MAX) {
-                sendAll();
-            }
-        }
-        return records > 0;
+        skipped.clear();
+        return (atOnce || (recordsLeft-- > 0 && unsettledBytes < unsettledBytesMax))
+                && found.read(feed, WRITE_BYTES_MAX);
     }
 
-    private void add(WatchGroups.Group group, ShardFeed feed, List<Event> events, boolean atOnce) {
+    @Override
+    public void recordEnded(long revision) {
+        if (found.hasSkipped()) {
+            skipped.stream().filter(group -> revision > group.from).forEach(group -> leaveAll(group, revision));
+        }
+        List<Event> events = found.take();
+        if (!events.isEmpty()) {
+            groups.forEach(events, group -> add(group, follower.visited(), events));
+        }
+        if (gatheredBytes > TASK_BYTES_MAX) {
+            sendAll();
+        }
+    }
+
+    private void add(WatchGroups.Group group, ShardFeed feed, List<Event> events) {
         long revision = feed.commitRevision();
         if (revision <= group.from) {
             return;
@@ -467,7 +375,7 @@ final class WatchFeeder implements AutoCloseable {
     /** Waits while the threads of the clients are behind with earlier tasks. */
     private void send(Executor executor, List<Delivery> batch) {
         while (!tasks.tryAcquire()) {
-            if (!thread.pause(PAUSE_NANOS / 4)) {
+            if (!follower.pause(PAUSE_NANOS)) {
                 return;
             }
         }
@@ -501,17 +409,9 @@ final class WatchFeeder implements AutoCloseable {
         touched.forEach(Watcher::flush);
     }
 
-    /**
-     * Makes the watches of some keys read the log by themselves. No watch joins meanwhile: it would not be notified,
-     * and the others would count what it has read as given to them.
-     */
-    private synchronized void drop(KeyRange keys, Throwable cause) {
-        if (cause instanceof StoreException || cause instanceof ServiceException) { // Such as a replaced store.
-            logger.info("The watches read the log by themselves for now: {}", cause.getMessage());
-        } else {
-            logger.error("The watches read the log by themselves after an unexpected error", cause);
-        }
-        round = -1;
+    /** Makes the watches of some keys read the log by themselves. Each one then meets the failure, if it lasts. */
+    @Override
+    public synchronized void skipped(KeyRange keys) {
         List<Watch> dropped = new ArrayList<>(joining.keySet());
         dropped.addAll(groups.all());
         dropped.removeIf(watch -> !watch.keys().overlaps(keys));
@@ -537,7 +437,6 @@ final class WatchFeeder implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.stop();
-        thread.join();
+        follower.close();
     }
 }

@@ -38,7 +38,7 @@ final class WatchGroups {
         private final KeyRange keys;
         private final Set<Watch> watches = ConcurrentHashMap.newKeySet(1);
 
-        /** With shards, the group gets the writes that have a higher commit revision. For the feeder's thread. */
+        /** The group gets the writes that have a higher commit revision. For the feeder's thread. */
         long from;
 
         private Group(KeyRange keys) {

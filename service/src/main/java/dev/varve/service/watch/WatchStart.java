@@ -67,7 +67,7 @@ final class WatchStart {
 
     void begin() {
         long now = logs.nanos();
-        logs.confirm(List.of(keys), now + Math.min(deadlineNanos - now, LeaderContact.OPEN_NANOS_MAX), this::confirmed);
+        logs.confirm(List.of(keys), now + Math.min(deadlineNanos - now, Watches.OPEN_NANOS_MAX), this::confirmed);
     }
 
     private void confirmed(List<ShardLogs.Confirmed> shards, @Nullable ServiceException failure) {

@@ -3,6 +3,7 @@ package dev.varve.service.watch;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
@@ -14,12 +15,14 @@ import dev.varve.service.ResultsReader;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
+import dev.varve.service.feeds.LeaderContact;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Executor;
@@ -38,6 +41,12 @@ public final class Watches implements AutoCloseable {
     /** The time limit for the read of a chunked string. */
     private static final long READ_NANOS = TimeUnit.SECONDS.toNanos(15);
 
+    /** How long a new watch waits for a leader. The client can then try another node. */
+    static final long OPEN_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
+
+    /** A watch ends after this time without a leader. */
+    private static final Duration PATIENCE = Duration.ofSeconds(4);
+
     private final ShardLogs logs;
     private final KeyValueService values;
     private final ServedStore served;
@@ -55,8 +64,8 @@ public final class Watches implements AutoCloseable {
         this.logs = logs;
         this.served = logs.served();
         this.pool = logs.pool();
-        this.feeder = new WatchFeeder(logs);
-        this.leader = new LeaderContact(logs);
+        this.leader = new LeaderContact(logs, PATIENCE);
+        this.feeder = new WatchFeeder(logs, leader);
     }
 
     /**
@@ -67,21 +76,23 @@ public final class Watches implements AutoCloseable {
      * @param deadlineNanos until when it may wait for a leader, and for shards to reach {@code after}
      */
     public void open(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
-        if (logs.isSharded() || !leader.isNeeded()) {
+        if (logs.isSharded() || served.replica().isCurrent(Consistency.LINEARIZABLE)) {
             place(caller, prefix, after, deadlineNanos, watcher);
             return;
         }
         Executor suspended = watcher.suspend();
-        leader.confirm(
-                watcher.nowNanos(),
-                deadlineNanos,
-                failure -> suspended.execute(() -> {
-                    if (failure == null) {
-                        place(caller, prefix, after, deadlineNanos, watcher);
-                    } else {
-                        watcher.refused(ServiceException.of(failure));
-                    }
-                }));
+        long now = watcher.nowNanos();
+        served.replica()
+                .awaitCurrent(
+                        Consistency.LINEARIZABLE,
+                        now + Math.min(deadlineNanos - now, OPEN_NANOS_MAX),
+                        failure -> suspended.execute(() -> {
+                            if (failure == null) {
+                                place(caller, prefix, after, deadlineNanos, watcher);
+                            } else {
+                                watcher.refused(ServiceException.of(failure));
+                            }
+                        }));
     }
 
     /** Finds the position at which a watch begins. */
@@ -221,12 +232,20 @@ public final class Watches implements AutoCloseable {
         };
     }
 
-    LeaderContact leader() {
-        return leader;
+    /** See {@link Watch#checkLeader}. */
+    void checkLeader(KeyRange keys, long openedNanos, long nowNanos) {
+        Descriptor silent = leader.silentIn(keys, openedNanos, nowNanos);
+        if (silent != null) {
+            throw new ServiceException(
+                    ServiceException.Kind.NO_LEADER,
+                    silent.id() == Descriptor.ROOT
+                            ? "no leader confirms that this node has the newest writes"
+                            : Outage.of(silent.id()));
+        }
     }
 
-    long join(Watch watch, long ticket) {
-        return feeder.join(watch, ticket);
+    void join(Watch watch, long ticket) {
+        feeder.join(watch, ticket);
     }
 
     void leave(Watch watch) {

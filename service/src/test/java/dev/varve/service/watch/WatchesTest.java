@@ -30,10 +30,11 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
@@ -47,15 +48,22 @@ class WatchesTest {
 
     private static final AuditLog AUDIT = new AuditLog(() -> "a", InstantSource.system());
 
-    /** Notes that its watch was given a task. */
+    /** Queues the tasks of its watch. */
     private static class Client implements Watcher {
 
-        private final CompletableFuture<Watch> watch = new CompletableFuture<>();
-        private final CountDownLatch told = new CountDownLatch(1);
+        final CompletableFuture<Watch> watch = new CompletableFuture<>();
+        private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+
+        /** Lets the watch join the others. */
+        void keepUp() throws InterruptedException {
+            assertThat(watch.join().join()).isFalse();
+            tasks.take().run();
+            assertThat(watch.join().join()).isTrue();
+        }
 
         @Override
         public Executor thread() {
-            return task -> told.countDown();
+            return tasks::add;
         }
 
         @Override
@@ -102,50 +110,34 @@ class WatchesTest {
         return new ShardLogs(served, new ReadPool(Runnable::run, 1));
     }
 
-    /** Returns a node whose replica turns out to be closed, when the test lets it. */
-    private static ServedStore unreadable(ServedStore served, CountDownLatch reads, CountDownLatch fails) {
+    /** Returns a node whose replica is closed for the thread that feeds the watches. */
+    private static ServedStore unreadable(ServedStore served) {
         return (ServedStore) Proxy.newProxyInstance(
-                ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (self, method, arguments) -> {
-                    if (!method.getName().equals("replica")) {
-                        return method.invoke(served, arguments);
+                ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (_, method, arguments) -> {
+                    if (method.getName().equals("replica")
+                            && Thread.currentThread().getName().equals("varve-watch")) {
+                        throw new StoreException(StoreException.Kind.CLOSED, "the store is closed");
                     }
-                    reads.countDown();
-                    awaitUninterrupted(fails);
-                    throw new StoreException(StoreException.Kind.CLOSED, "the store is closed");
+                    return method.invoke(served, arguments);
                 });
     }
 
     /** Otherwise it would wait for ever for changes that nobody gives it. */
     @Test
-    void aWatchThatJoinsWhileTheLogCannotBeReadIsToldLikeTheOthers(@TempDir Path data) throws Exception {
-        CountDownLatch reads = new CountDownLatch(1);
-        CountDownLatch fails = new CountDownLatch(1);
+    void eachWatchThatJoinsWhileTheLogCannotBeReadFallsBehind(@TempDir Path data) throws Exception {
         try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run);
-                Watches watches = watches(served);
-                WatchFeeder feeder = new WatchFeeder(logs(unreadable(served, reads, fails)))) {
+                Watches watches = watches(unreadable(served))) {
             Caller caller = new AccessControl(served, AUDIT, null, false, false)
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
-            Client early = new Client();
-            Client late = new Client();
-            watches.open(caller, "a".getBytes(US_ASCII), null, Long.MAX_VALUE, early);
-            watches.open(caller, "b".getBytes(US_ASCII), null, Long.MAX_VALUE, late);
-            feeder.join(early.watch.join(), 1);
-            reads.await();
+            for (String prefix : List.of("early", "late")) {
+                Client client = new Client();
+                watches.open(caller, prefix.getBytes(US_ASCII), null, Long.MAX_VALUE, client);
+                client.keepUp();
+                client.tasks.take().run();
 
-            synchronized (feeder) {
-                fails.countDown();
-                while (Thread.getAllStackTraces().keySet().stream()
-                        .noneMatch(thread ->
-                                thread.getName().equals("varve-watch") && thread.getState() == Thread.State.BLOCKED)) {
-                    Thread.onSpinWait();
-                }
-                feeder.join(late.watch.join(), 1);
+                assertThat(client.watch.join().join()).as(prefix).isFalse();
+                client.watch.join().close();
             }
-
-            assertThat(early.told.await(20, TimeUnit.SECONDS)).isTrue();
-            assertThat(late.told.await(20, TimeUnit.SECONDS))
-                    .as("the watch that joined late was told")
-                    .isTrue();
         }
     }
 
@@ -210,7 +202,7 @@ class WatchesTest {
         }
     }
 
-    /** The thread of this client runs no task, so a task would keep its value for ever. */
+    /** The thread of this client runs no further task, so a task would keep its value for ever. */
     @ParameterizedTest
     @ValueSource(ints = {20_000, 1 << 20})
     void aLargeValueIsNotQueuedForAWatch(int length, @TempDir Path data) throws Exception {
@@ -223,14 +215,14 @@ class WatchesTest {
             Client small = new Client();
             watches.open(caller, new byte[] {1}, null, Long.MAX_VALUE, large);
             watches.open(caller, new byte[] {2}, null, Long.MAX_VALUE, small);
-            assertThat(large.watch.join().join()).isTrue();
-            assertThat(small.watch.join().join()).isTrue();
+            large.keepUp();
+            small.keepUp();
 
             store.write(
                     new WriteBatch().put(new byte[] {1}, new byte[length]).put(new byte[] {2}, new byte[1]),
                     Durability.ACCEPTED);
-            large.told.await();
-            small.told.await();
+            var _ = large.tasks.take();
+            var _ = small.tasks.take();
 
             assertThat(watches.behind()).isEqualTo(1);
         }
@@ -244,14 +236,17 @@ class WatchesTest {
         class Keeping extends Client {
             final CountDownLatch changes = new CountDownLatch(2);
             volatile boolean behind;
+            volatile boolean keepsUp;
 
             @Override
             public Executor thread() {
-                return task -> {
-                    inRound.countDown();
-                    awaitUninterrupted(written);
-                    task.run();
-                };
+                return !keepsUp
+                        ? super.thread()
+                        : task -> {
+                            inRound.countDown();
+                            awaitUninterrupted(written);
+                            task.run();
+                        };
             }
 
             @Override
@@ -271,11 +266,12 @@ class WatchesTest {
             List<Keeping> clients = new ArrayList<>();
             for (byte i = 0; i <= 100; i++) {
                 byte tenant = (byte) (i == 0 ? 1 : 2);
-                Client client = new Keeping();
-                clients.add((Keeping) client);
+                Keeping client = new Keeping();
+                clients.add(client);
                 Caller caller = access.caller(null, "127.0.0.1", true, Tenant.connection(tenant));
                 watches.open(caller, new byte[] {tenant}, null, Long.MAX_VALUE, client);
-                assertThat(client.watch.join().join()).isTrue();
+                client.keepUp();
+                client.keepsUp = true;
             }
 
             store.put(new byte[] {1}, new byte[1], Durability.ACCEPTED);

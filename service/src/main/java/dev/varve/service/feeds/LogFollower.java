@@ -1,17 +1,9 @@
-package dev.varve.service.waits;
+package dev.varve.service.feeds;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.ServiceException;
-import dev.varve.service.feeds.Interest;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardFeeds;
-import dev.varve.service.feeds.ShardLogs;
-import dev.varve.service.feeds.Silence;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteVisitor;
 import dev.varve.storage.io.OwnedThread;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,35 +26,37 @@ import org.slf4j.LoggerFactory;
  * A thread that follows the applied log for one listener, and runs the listener's tasks. It works in rounds: first the
  * new writes, then the tasks. So a task runs after every write that was visible when the task was queued.
  *
- * <p>With shards it follows those that have the listener's keys, each in the order of its own log.
+ * <p>It follows the logs that have the listener's keys, each in the order of its own log.
  */
-final class LogFollower implements AutoCloseable {
-
-    /** How long the node may be without a leader before the listener is notified; see {@link Silence}. */
-    private static final Duration SILENCE_MAX = Duration.ofSeconds(10);
+public final class LogFollower implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(LogFollower.class);
     private static final Duration LONGEST_WAIT = Duration.ofMillis(250);
     private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** With shards, the feeds are compared with the listener's keys at this interval. */
+    /** The feeds are compared with the listener's keys at this interval. */
     private static final long REVIEW_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** Rounds with writes are this far apart, so that many writes wake the thread only once. Tasks do not wait. */
     private static final long PAUSE_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
 
     /** Receives the writes. All methods run on the follower's thread. */
-    interface Listener {
+    public interface Listener {
 
-        /** Returns what the writes are shown to. */
-        WriteVisitor visitor();
+        /** Reads the next record of a feed. Returns false if none is at hand, or this round has had enough. */
+        boolean next(ShardFeed feed);
 
-        /** The visitor has seen a record of the write with this commit revision. */
+        /** The listener has read a record of the write with this commit revision. */
         default void recordEnded(long revision) {}
 
         /** Returns whether the listener needs another round soon, even without a write or a task. */
         default boolean hasWork() {
             return false;
+        }
+
+        /** Returns the longest time between two rounds. */
+        default Duration longestWait() {
+            return LONGEST_WAIT;
         }
 
         /** Returns whether any client waits. */
@@ -74,7 +68,7 @@ final class LogFollower implements AutoCloseable {
         /** Writes of some keys may have been missed, for example because a checkpoint has replaced the store. */
         void skipped(KeyRange keys);
 
-        /** No leader has confirmed for {@link #silenceNanosMax} that this node gets the writes of some keys. */
+        /** No leader has confirmed for too long that this node gets the writes of some keys. */
         void cutOff(KeyRange keys, ServiceException failure);
 
         /** The writes and the tasks of a round are done. */
@@ -88,17 +82,8 @@ final class LogFollower implements AutoCloseable {
             long deadlineNanos,
             Consumer<@Nullable ServiceException> task) {}
 
-    /** The questions to the leader of some keys. */
-    private final class Contact {
-        final Silence silence = logs.silence(SILENCE_MAX);
-        boolean asking;
-
-        /** When the first of the questions began that have failed in a row; null if the last one has not. */
-        @Nullable
-        Long silentSinceNanos;
-    }
-
     private final ShardLogs logs;
+    private final LeaderContact leaders;
     private final Listener listener;
     private final OwnedThread thread;
     private final AtomicBoolean started = new AtomicBoolean();
@@ -107,17 +92,30 @@ final class LogFollower implements AutoCloseable {
     // The following fields belong to the thread.
     private final ShardFeeds feeds;
     private final List<Awaited> awaited = new ArrayList<>();
-    private final Map<KeyRange, Contact> contacts = new HashMap<>();
+
+    /** Since when the keys of each feed are followed for clients. */
+    private final Map<KeyRange, Long> followedNanos = new HashMap<>();
+
     private @Nullable ShardFeed visited;
     private long position;
+
+    /** Whether this round has opened feeds that it has not read. The next round then follows at once. */
+    private boolean hasNewFeeds;
+
     private boolean failing;
     private long neededNanos;
     private long askedNanos;
     private boolean isReviewed;
     private long reviewedNanos;
 
-    /** @param kind what the listener needs of the writes */
-    LogFollower(String name, ShardLogs logs, Interest.Kind kind, Listener listener) {
+    /**
+     * Creates a follower, whose thread starts with the first task.
+     *
+     * @param leaders decides when the listener is {@linkplain Listener#cutOff cut off}
+     * @param kind what the listener needs of the writes
+     */
+    public LogFollower(String name, ShardLogs logs, LeaderContact leaders, Interest.Kind kind, Listener listener) {
+        this.leaders = leaders;
         this.logs = logs;
         this.listener = listener;
         this.thread = new OwnedThread(name, this::run);
@@ -128,13 +126,8 @@ final class LogFollower implements AutoCloseable {
         return Stream.concat(listener.keys(), awaited.stream().flatMap(each -> each.keys.stream()));
     }
 
-    /** Returns how long the node may be without a leader. */
-    long silenceNanosMax() {
-        return logs.silence(SILENCE_MAX).limitNanos();
-    }
-
     /** Runs a task in the next round. */
-    void execute(Runnable task) {
+    public void execute(Runnable task) {
         tasks.add(task);
         if (!started.get() && started.compareAndSet(false, true)) {
             thread.start();
@@ -146,38 +139,20 @@ final class LogFollower implements AutoCloseable {
      * Runs a task once the listener has got every write of some keys that was answered before this call, on whatever
      * node. Only a spanning write may come later.
      *
-     * @param keys returns at least one range. It is called on any thread, and only if there are shards
+     * @param keys returns at least one range. It is not called if one log has all keys
      * @param task receives null, or why no leader has confirmed that in time
      */
-    void whenCurrent(Supplier<List<KeyRange>> keys, long withinNanos, Consumer<@Nullable ServiceException> task) {
+    public void whenCurrent(
+            Supplier<List<KeyRange>> keys, long withinNanos, Consumer<@Nullable ServiceException> task) {
         long deadlineNanos = logs.nanos() + withinNanos;
-        if (logs.isSharded()) {
-            whenShardsAreCurrent(keys.get(), deadlineNanos, task);
-            return;
-        }
-        logs.served()
-                .replica()
-                .awaitCurrent(
-                        Consistency.LINEARIZABLE,
-                        deadlineNanos,
-                        failure -> execute(() -> {
-                            if (logs.isSharded()) {
-                                whenShardsAreCurrent(keys.get(), deadlineNanos, task);
-                            } else {
-                                task.accept(failure == null ? null : ServiceException.of(failure));
-                            }
-                        }));
-    }
-
-    private void whenShardsAreCurrent(
-            List<KeyRange> keys, long deadlineNanos, Consumer<@Nullable ServiceException> task) {
+        List<KeyRange> ranges = logs.toFollow(keys);
         logs.confirm(
-                keys,
+                ranges,
                 deadlineNanos,
                 (shards, failure) -> execute(() -> {
                     if (failure == null) {
-                        awaited.add(new Awaited(keys, shards, deadlineNanos, task));
-                        keys.forEach(this::follow);
+                        awaited.add(new Awaited(ranges, shards, deadlineNanos, task));
+                        ranges.forEach(this::follow);
                     } else {
                         task.accept(failure);
                     }
@@ -185,28 +160,36 @@ final class LogFollower implements AutoCloseable {
     }
 
     /** Gives the listener the later writes of some keys too. For the thread, like the following methods. */
-    void follow(KeyRange keys) {
+    public void follow(KeyRange keys) {
+        follow(keys, ShardFeed.NOW);
+    }
+
+    /** Like the other method. A feed that is opened for these keys begins after a position. */
+    public void follow(KeyRange keys, long after) {
         List<ShardFeed> before = feeds.all();
-        feeds.addShards(keys, ShardFeed.NOW);
+        feeds.addShards(keys, after);
         feeds.want(keys);
-        if (feeds.all().size() > before.size()) {
-            thread.wake();
-        }
+        hasNewFeeds |= feeds.all().size() > before.size();
     }
 
     /** Returns the feeds that the listener gets its writes from. */
-    ShardFeeds feeds() {
+    public ShardFeeds feeds() {
         return feeds;
     }
 
     /** Returns the feed whose record the listener is being shown. */
-    ShardFeed visited() {
+    public ShardFeed visited() {
         return Objects.requireNonNull(visited);
     }
 
     /** The number of records that the listener has got. */
-    long position() {
+    public long position() {
         return position;
+    }
+
+    /** Sleeps within a round. Returns false if the follower is being closed. */
+    public boolean pause(long nanos) {
+        return thread.pause(nanos);
     }
 
     private void run() {
@@ -220,36 +203,40 @@ final class LogFollower implements AutoCloseable {
                 neededNanos = now;
             } else if (now - neededNanos > SECOND_NANOS) { // A worker usually comes back at once.
                 feeds.close();
-                contacts.clear();
+                followedNanos.clear();
+                isReviewed = false;
                 thread.await(Long.MAX_VALUE);
                 continue;
             }
             guard(() -> review(now));
             boolean busy = false;
-            for (ShardFeed feed : feeds.all()) {
+            hasNewFeeds = false;
+            List<ShardFeed> open = feeds.all();
+            for (ShardFeed feed : open) {
                 busy |= catchUp(feed);
             }
             due.forEach(LogFollower::guard);
             due.clear();
-            if (!awaited.isEmpty()) {
+            if (!awaited.isEmpty() && !hasNewFeeds) {
                 guard(() -> runAwaited(now));
             }
-            guard(() -> askLeaders(now));
+            guard(() -> askLeaders(open, now));
             guard(listener::roundEnded);
-            awaitWork(busy || listener.hasWork());
+            if (!hasNewFeeds) {
+                awaitWork(busy || listener.hasWork());
+            }
         }
         feeds.close();
     }
 
-    /** Opens the feeds that are needed, and closes the others. */
+    /** Opens the feeds that are needed, and closes the others. The feed of a whole log stays. */
     private void review(long now) {
-        if (!logs.isSharded()) {
-            if (feeds.all().isEmpty()) {
-                feeds.add(Descriptor.ROOT, KeyRange.all(), ShardFeed.NOW);
-            }
-        } else if (!isReviewed || now - reviewedNanos > REVIEW_NANOS) {
-            reviewedNanos = now;
-            isReviewed = true;
+        if (isReviewed && now - reviewedNanos <= REVIEW_NANOS) {
+            return;
+        }
+        reviewedNanos = now;
+        isReviewed = true;
+        if (feeds.all().stream().noneMatch(ShardFeed::isWholeLog)) {
             feeds.keepWanted();
             wanted().forEach(keys -> feeds.addShards(keys, ShardFeed.NOW));
         }
@@ -262,7 +249,7 @@ final class LogFollower implements AutoCloseable {
             long from = position;
             visited = feed;
             feed.refresh();
-            while (!thread.isStopping() && feed.next(listener.visitor())) {
+            while (!thread.isStopping() && listener.next(feed)) {
                 position++;
                 listener.recordEnded(feed.commitRevision());
             }
@@ -270,6 +257,7 @@ final class LogFollower implements AutoCloseable {
                 failing = false;
                 listener.skipped(feed.keys());
             }
+            failing &= from == position;
             return from < position;
         } catch (RuntimeException | Error e) {
             failed(feed, e);
@@ -303,7 +291,7 @@ final class LogFollower implements AutoCloseable {
     private static ServiceException behind() {
         return new ServiceException(
                 ServiceException.Kind.NO_LEADER,
-                "this node is behind the log of a shard. Try again, or use another node");
+                "this node is behind the log of these keys. Try again, or use another node");
     }
 
     private void awaitWork(boolean busy) {
@@ -313,8 +301,11 @@ final class LogFollower implements AutoCloseable {
                 thread.await(PAUSE_NANOS);
             } else if (!feeds.needsAwait()) {
                 feeds.pause();
-                thread.await(LONGEST_WAIT.toNanos());
-            } else if (tasks.isEmpty() && !thread.isStopping() && !feeds.await(LONGEST_WAIT) && tasks.isEmpty()) {
+                thread.await(listener.longestWait().toNanos());
+            } else if (tasks.isEmpty()
+                    && !thread.isStopping()
+                    && !feeds.await(listener.longestWait())
+                    && tasks.isEmpty()) {
                 feeds.pause(); // Frees the buffer of the last write, which may be large.
             }
         } catch (InterruptedException | RuntimeException e) {
@@ -325,9 +316,9 @@ final class LogFollower implements AutoCloseable {
     private void failed(ShardFeed feed, Throwable cause) {
         boolean isKnown = cause instanceof StoreException || cause instanceof ServiceException;
         if (!failing && isKnown) { // Such as a store that another one replaces.
-            logger.info("Blocked clients and subscribers cannot follow the log for now: {}", cause.getMessage());
+            logger.info("Waiting clients cannot follow the log for now: {}", cause.getMessage());
         } else if (!failing) {
-            logger.error("Blocked clients and subscribers cannot follow the log after an unexpected error", cause);
+            logger.error("Waiting clients cannot follow the log after an unexpected error", cause);
         }
         failing = true;
         isReviewed = false;
@@ -336,52 +327,31 @@ final class LogFollower implements AutoCloseable {
     }
 
     /** Asks for the leaders once a second. Otherwise a node that is cut off would look like one without writes. */
-    private void askLeaders(long now) {
+    private void askLeaders(List<ShardFeed> open, long now) {
         if (!listener.hasClients() || (askedNanos != 0 && now - askedNanos < SECOND_NANOS)) {
             return;
         }
         askedNanos = now;
-        List<KeyRange> followed =
-                logs.isSharded() ? feeds.all().stream().map(ShardFeed::keys).toList() : List.of(KeyRange.all());
-        contacts.keySet().retainAll(followed);
-        followed.forEach(keys -> ask(keys, contacts.computeIfAbsent(keys, absent -> new Contact()), now));
-    }
-
-    private void ask(KeyRange keys, Contact contact, long now) {
-        if (contact.asking) {
-            return;
-        }
-        contact.asking = true;
-        Consumer<@Nullable ServiceException> answered = failure -> {
-            contact.asking = false;
-            long since = contact.silentSinceNanos == null ? now : contact.silentSinceNanos;
-            contact.silentSinceNanos = failure == null ? null : since;
-            if (failure != null && contact.silence.isTooLong(since, logs.nanos(), isHeldByJob(keys))) {
+        List<KeyRange> followed = open.stream().map(ShardFeed::keys).toList();
+        followedNanos.keySet().retainAll(followed);
+        for (KeyRange keys : followed) {
+            if (leaders.silentIn(keys, followedNanos.computeIfAbsent(keys, _ -> now), now) != null) {
                 listener.cutOff(
                         keys,
                         new ServiceException(
                                 ServiceException.Kind.NO_LEADER,
-                                "this node has had no leader for " + contact.silence.limitSeconds()
+                                "this node has had no leader for "
+                                        + TimeUnit.NANOSECONDS.toSeconds(leaders.limitNanos())
                                         + " s, or is that far behind it. Connect to another node"));
             }
-        };
-        if (logs.isSharded()) { // Unlike a client's question, this one must not make the feed wanted.
-            logs.confirm(
-                    List.of(keys), now + SECOND_NANOS, (shards, failure) -> execute(() -> answered.accept(failure)));
-        } else {
-            whenCurrent(() -> List.of(keys), SECOND_NANOS, answered);
         }
-    }
-
-    private boolean isHeldByJob(KeyRange keys) {
-        return logs.isSharded() && logs.shardsIn(keys).stream().anyMatch(shard -> logs.isHeldByJob(shard.id()));
     }
 
     private static void guard(Runnable task) {
         try {
             task.run();
         } catch (RuntimeException | Error e) { // Such as a lack of memory. The other clients must be served.
-            logger.error("Unexpected error while serving blocked clients or subscribers", e);
+            logger.error("Unexpected error while serving waiting clients", e);
         }
     }
 
