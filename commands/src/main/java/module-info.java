@@ -9,6 +9,13 @@ module dev.varve.commands {
     exports dev.varve.commands.collections;
     exports dev.varve.commands.events;
     exports dev.varve.commands.functions;
+    exports dev.varve.commands.failures to
+            dev.varve.cli,
+            dev.varve.redis,
+            dev.varve.replication,
+            dev.varve.server,
+            dev.varve.service,
+            dev.varve.sharding;
     exports dev.varve.commands.operations;
     exports dev.varve.commands.quotas;
     exports dev.varve.commands.shards;

@@ -37,7 +37,7 @@ public final class ErrorMessage {
             case Usage e -> e.getMessage();
             case Failure e -> e.getMessage();
             case TransferException _, InvalidOptionException _ -> failure.getMessage();
-            case RefusedException e -> ofRefusal(e.code(), String.valueOf(e.getMessage()));
+            case RefusedException e -> ofRefusal(e.code(), e.detail(), String.valueOf(e.getMessage()));
             case VarveException e -> e.getMessage();
             case UnexpectedAnswerException e -> e.getMessage();
             case UncheckedIOException e when e.getCause() != null -> ofKnown(e.getCause());
@@ -57,16 +57,18 @@ public final class ErrorMessage {
     /** Returns the detail and remedy from an error response, or the whole text if it is not from a Varve server. */
     public static String ofPage(String text) {
         ReceivedProblem problem = ReceivedProblem.parse(0, text.getBytes(StandardCharsets.UTF_8));
-        return problem.code().isEmpty() ? text.strip() : ofRefusal(problem.code(), problem.message());
+        return problem.code().isEmpty() ? text.strip() : ofRefusal(problem.code(), problem.detail(), problem.message());
     }
 
     /** The server names headers and parameters where a command has options. */
-    private static String ofRefusal(String code, String message) {
+    private static String ofRefusal(String code, String detail, String message) {
         return switch (code) {
             case "unauthenticated" ->
                 "The server requires the secret of a user. Give one with --secret-file or VARVE_SECRET. If you did, it is"
                         + " wrong, has expired or was removed.";
-            case "last-admin" -> message.replace("add force=true", "add --force");
+            case "last-admin" ->
+                detail + " First add a secret that stays to a user with the right admin, or add --force; nothing was"
+                        + " changed.";
             default -> message;
         };
     }

@@ -33,7 +33,7 @@ final class ErrorResponses {
         int status = response.statusCode();
         ReceivedProblem problem = withoutHtml(ReceivedProblem.parse(status, body));
         if (problem.is(ErrorCode.OUTCOME_UNKNOWN)) {
-            return new OutcomeUnknownException(problem.message(), null);
+            return new OutcomeUnknownException(problem);
         }
         if (problem.is(ErrorCode.KEY_NOT_FOUND)) {
             return new NotFoundException(problem.message());

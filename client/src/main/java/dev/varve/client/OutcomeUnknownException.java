@@ -1,5 +1,6 @@
 package dev.varve.client;
 
+import dev.varve.protocol.ReceivedProblem;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,6 +16,10 @@ public final class OutcomeUnknownException extends VarveException {
 
     OutcomeUnknownException(String message, @Nullable Throwable cause) {
         super(message, cause);
+    }
+
+    OutcomeUnknownException(ReceivedProblem problem) {
+        super(problem);
     }
 
     static OutcomeUnknownException interrupted(Call call, InterruptedException cause) {

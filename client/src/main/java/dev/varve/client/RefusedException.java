@@ -13,13 +13,15 @@ public sealed class RefusedException extends VarveException permits ConditionFai
     private final int status;
     private final String code;
     private final int condition;
+    private final int shard;
     private final @Nullable String revision;
 
     RefusedException(int status, ReceivedProblem problem, @Nullable String revision) {
-        super(problem.message(), null);
+        super(problem);
         this.status = status;
         this.code = problem.code();
         this.condition = problem.condition();
+        this.shard = problem.shard();
         this.revision = revision;
     }
 
@@ -46,6 +48,11 @@ public sealed class RefusedException extends VarveException permits ConditionFai
     /** Returns the index of the condition of a batch that did not hold, from 0, or -1 for any other refusal. */
     public int condition() {
         return condition;
+    }
+
+    /** Returns the shard that the {@link #reason} concerns, or -1. */
+    public int shard() {
+        return shard;
     }
 
     /**

@@ -11,9 +11,15 @@ import org.jspecify.annotations.Nullable;
  * @param node the node that has the problem; null for the whole cluster
  * @param message what is wrong
  * @param remedy the command or setting that mends it. Commands are in single quotes
+ * @param repository the name of the backup repository that has the problem, or null
  */
 public record Finding(
-        String id, Severity severity, @Nullable String node, String message, String remedy) {
+        String id,
+        Severity severity,
+        @Nullable String node,
+        String message,
+        String remedy,
+        @Nullable String repository) {
 
     /** Sorts the most severe findings first. */
     public static final Comparator<Finding> BY_SEVERITY = Comparator.comparing(Finding::severity);
@@ -38,6 +44,11 @@ public record Finding(
         }
     }
 
+    /** Creates a finding that concerns no repository. */
+    public Finding(String id, Severity severity, @Nullable String node, String message, String remedy) {
+        this(id, severity, node, message, remedy, null);
+    }
+
     public boolean needsAction() {
         return severity != Severity.NOTE;
     }
@@ -46,6 +57,9 @@ public record Finding(
         json.text("id", id);
         json.text("severity", severity.text());
         json.text("node", node);
+        if (repository != null) {
+            json.text("repository", repository);
+        }
         json.text("message", message);
         json.text("remedy", remedy);
     }
@@ -56,6 +70,7 @@ public record Finding(
                 Severity.of(json.text("severity")),
                 json.optionalText("node"),
                 json.text("message"),
-                json.text("remedy"));
+                json.text("remedy"),
+                json.optionalText("repository"));
     }
 }

@@ -10,14 +10,25 @@ import java.nio.charset.StandardCharsets;
  * @param detail a sentence that says what was wrong, with the limit and the actual value if there is one
  * @param remedy a sentence that says what to do about it
  * @param condition the index of the condition of a batch that does not hold; -1 for other errors
+ * @param reason divides the code further for programs; empty for most errors
+ * @param shard the shard that the reason concerns; -1 for none
  */
-public record Problem(ErrorCode code, String detail, String remedy, int condition) {
+public record Problem(ErrorCode code, String detail, String remedy, int condition, String reason, int shard) {
 
     /** The media type of {@link #toJson}. */
     public static final String MEDIA_TYPE = "application/problem+json";
 
     public Problem(ErrorCode code, String detail, String remedy) {
         this(code, detail, remedy, -1);
+    }
+
+    public Problem(ErrorCode code, String detail, String remedy, int condition) {
+        this(code, detail, remedy, condition, "", -1);
+    }
+
+    /** Returns this error in other words. */
+    public Problem worded(String newDetail, String newRemedy) {
+        return new Problem(code, newDetail, newRemedy, condition, reason, shard);
     }
 
     /** Encodes the problem as JSON in UTF-8, followed by a newline. */
@@ -33,6 +44,12 @@ public record Problem(ErrorCode code, String detail, String remedy, int conditio
             json.number("condition", condition);
         }
         json.text("code", code.code());
+        if (!reason.isEmpty()) {
+            json.text("reason", reason);
+        }
+        if (shard >= 0) {
+            json.number("shard", shard);
+        }
         json.text("detail", detail);
         json.text("remedy", remedy);
     }

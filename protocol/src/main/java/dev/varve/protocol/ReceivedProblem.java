@@ -16,11 +16,19 @@ import tools.jackson.core.json.JsonFactory;
  * @param detail a sentence about this occurrence
  * @param remedy what to do about it
  * @param condition the index of the condition of a batch that does not hold; -1 for other errors
+ * @param reason divides the code further; empty for most errors
+ * @param shard the shard that the reason concerns; -1 for none
  */
-public record ReceivedProblem(String code, String title, String detail, String remedy, int condition) {
+public record ReceivedProblem(
+        String code, String title, String detail, String remedy, int condition, String reason, int shard) {
 
     private static final JsonFactory FACTORY = new JsonFactory();
     private static final int SHOWN_CHARS_MAX = 300;
+
+    /** Creates an error without a reason. */
+    public ReceivedProblem(String code, String title, String detail, String remedy, int condition) {
+        this(code, title, detail, remedy, condition, "", -1);
+    }
 
     /** Parses the body of an error response. A body of another form becomes the detail. */
     public static ReceivedProblem parse(int status, byte[] body) {
@@ -28,7 +36,9 @@ public record ReceivedProblem(String code, String title, String detail, String r
         String title = "";
         String detail = "";
         String remedy = "";
+        String reason = "";
         int condition = -1;
+        int shard = -1;
         try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), body)) {
             if (parser.nextToken() != JsonToken.START_OBJECT) {
                 return unstructured(status, body);
@@ -38,6 +48,8 @@ public record ReceivedProblem(String code, String title, String detail, String r
                 JsonToken value = parser.nextToken();
                 if (value == JsonToken.VALUE_NUMBER_INT && name.equals("condition")) {
                     condition = parser.getIntValue();
+                } else if (value == JsonToken.VALUE_NUMBER_INT && name.equals("shard")) {
+                    shard = parser.getIntValue();
                 }
                 if (value != JsonToken.VALUE_STRING) {
                     parser.skipChildren();
@@ -48,15 +60,17 @@ public record ReceivedProblem(String code, String title, String detail, String r
                     case "title" -> title = parser.getString();
                     case "detail" -> detail = parser.getString();
                     case "remedy" -> remedy = parser.getString();
+                    case "reason" -> reason = parser.getString();
                     default -> {}
                 }
             }
         } catch (JacksonException noJson) {
             return unstructured(status, body);
         }
-        return title.isEmpty() && detail.isEmpty()
-                ? new ReceivedProblem(code, "the server answered with status " + status, "", remedy, condition)
-                : new ReceivedProblem(code, title, detail, remedy, condition);
+        if (title.isEmpty() && detail.isEmpty()) {
+            title = "the server answered with status " + status;
+        }
+        return new ReceivedProblem(code, title, detail, remedy, condition, reason, shard);
     }
 
     private static ReceivedProblem unstructured(int status, byte[] body) {

@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyType;
@@ -62,10 +63,7 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
                 default -> items.forEach(item -> addMember(rows, item));
             }
         } catch (CommandException e) {
-            throw new StoreException(
-                    StoreException.Kind.INVALID_ARGUMENT,
-                    "the " + type.text() + " \"" + CommandRights.shown(key) + "\" cannot take these items: "
-                            + e.reply().replaceFirst("^ERR ", ""));
+            throw refusal(e.reply().replaceFirst("^ERR ", ""));
         }
         if (present == null && timeToLiveMicros > 0) {
             var _ = Expiry.in(timeToLiveMicros).applyTo(view, key);
@@ -90,9 +88,15 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
         } else if (isFirst
                 && type == KeyType.HASH
                 && !Arrays.equals(new Hash(rows).get(item.getFirst()), item.get(1))) {
-            throw new CommandException("ERR the field \"" + CommandRights.shown(item.getFirst())
-                    + "\" has another value. Store the items under another key");
+            throw FailureReason.FIELD_DIFFERS.addTo(refusal("the field \"" + CommandRights.shown(item.getFirst())
+                    + "\" has another value. Store the items under another key"));
         }
+    }
+
+    private StoreException refusal(String cause) {
+        return new StoreException(
+                StoreException.Kind.INVALID_ARGUMENT,
+                "the " + type.text() + " \"" + CommandRights.shown(key) + "\" cannot take these items: " + cause);
     }
 
     @Override

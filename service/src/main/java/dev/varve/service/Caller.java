@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Sender;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.SecretUses;
@@ -10,6 +11,7 @@ import dev.varve.commands.users.UserTable;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The user who sends a request, as {@link AccessControl} has found out. A connection may keep it while it is
@@ -186,7 +188,8 @@ public final class Caller {
     private ServiceException refusal(Permission permission, KeyRange range) {
         byte[] start = range.start();
         String from = start == null || start.length == 0 ? "the first key" : '"' + CommandRights.shown(start) + '"';
-        return refusal(permission, "may not " + label(permission) + " every key of the range that begins at " + from);
+        String words = "may not " + label(permission) + " every key of the range that begins at " + from;
+        return refusal(permission, words, FailureReason.RANGE_NOT_ALLOWED.asCause());
     }
 
     private ServiceException refusal(Permission permission, byte[] key) {
@@ -194,9 +197,13 @@ public final class Caller {
     }
 
     private ServiceException refusal(Permission permission, String words) {
+        return refusal(permission, words, null);
+    }
+
+    private ServiceException refusal(Permission permission, String words, @Nullable Throwable cause) {
         String effect = permission == Permission.WRITE ? "; nothing was changed" : "";
         return refusal(new ServiceException(
-                ServiceException.Kind.NOT_ALLOWED, "user '" + user.name() + "' " + words + effect));
+                ServiceException.Kind.NOT_ALLOWED, "user '" + user.name() + "' " + words + effect, cause));
     }
 
     /** The failure for this caller: whoever sends no secret learns only that one is needed. */

@@ -326,8 +326,9 @@ public class Reading implements ReadRequest {
     }
 
     /**
-     * Returns the revision for the answer, once the only key of a read {@linkplain #requireSettled is settled}. The read has seen all
-     * writes of the key up to that revision. A prepared row that it has passed commits above the key's own revision.
+     * Returns the revision for the answer, once the only key of a read {@linkplain #requireSettled is settled}. The
+     * read has seen all writes of the key up to that revision. A prepared row that it has passed commits above the
+     * key's own revision.
      */
     long revision(byte[] key, long keyRevision) {
         boolean passedPrepared = shard != null && (isStale() || meetsPrepared(key));

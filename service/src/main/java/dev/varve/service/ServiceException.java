@@ -3,6 +3,7 @@ package dev.varve.service;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.UploadLost;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.operations.WrongType;
 import dev.varve.commands.quotas.QuotaExceeded;
 import dev.varve.commands.shards.Descriptor;
@@ -139,6 +140,20 @@ public final class ServiceException extends RuntimeException {
     /** The kind of the failure. */
     public Kind kind() {
         return kind;
+    }
+
+    /** Returns the finer reason of the failure, or null. */
+    public @Nullable FailureReason reason() {
+        return FailureReason.of(origin());
+    }
+
+    /** Returns the shard that the {@link #reason} concerns, or {@link FailureReason#NO_SHARD}. */
+    public int shard() {
+        return FailureReason.shardOf(origin());
+    }
+
+    private Throwable origin() {
+        return getCause() instanceof StoreException failure ? failure : this;
     }
 
     /** Returns the descriptor of a shard that does not have the key of the request, or null. */

@@ -100,7 +100,7 @@ final class Rules {
 
     /** What protocols may use below the service: the words of a command, but neither the sequencer nor a store. */
     private static final String VOCABULARY =
-            "dev\\.varve\\.(commands\\.(events\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|Condition.*|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange|memory\\..*))";
+            "dev\\.varve\\.(commands\\.(events\\..*|failures\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|Condition.*|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange|memory\\..*))";
 
     /** The ports for clients and the port for nodes have the same kind of event loop. */
     private static final String EVENT_LOOP = "dev\\.varve\\.replication\\.transport\\.RestingIoHandler";

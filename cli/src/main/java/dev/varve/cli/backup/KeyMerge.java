@@ -12,6 +12,7 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.commands.collections.Head;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.protocol.ErrorCode;
@@ -234,8 +235,7 @@ final class KeyMerge {
 
         private Outcome outcomeOf(RefusedException refusal) {
             boolean isInvalid = has(refusal, ErrorCode.INVALID_ARGUMENT);
-            boolean hasOtherValue =
-                    isInvalid && String.valueOf(refusal.getMessage()).contains("has another value");
+            boolean hasOtherValue = FailureReason.ofCode(refusal.reason()) == FailureReason.FIELD_DIFFERS;
             if (hasOtherValue || has(refusal, ErrorCode.WRONG_TYPE)) {
                 return Outcome.CLASHING; // A client has written the key since the comparison.
             } else if (!isInvalid && !KeyReturn.exceedsLimit(refusal)) {

@@ -154,7 +154,7 @@ final class NodeRequests implements AutoCloseable {
     private IOException refusal(RefusedException refusal) {
         String message = url + ": " + ErrorMessage.of(refusal);
         if (is(refusal, ErrorCode.HOLD_ENDED)) {
-            return new HoldEndedException(message.replace(" Take a new hold.", ""));
+            return new HoldEndedException(url + ": " + refusal.detail());
         }
         if (is(refusal, ErrorCode.COMPACTED)) {
             return new LogGoneException("The log of " + url + " no longer has the entries that the archive needs.");

@@ -6,6 +6,7 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Printable;
 import dev.varve.client.VarveClient;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.QueryParameters;
@@ -43,7 +44,7 @@ public final class Reports {
         ReceivedProblem problem =
                 ReceivedProblem.parse(page.status(), page.text().getBytes(UTF_8));
         if (problem.is(ErrorCode.NOT_ALLOWED)) {
-            boolean lacksPrefix = problem.detail().contains("may not read");
+            boolean lacksPrefix = FailureReason.ofCode(problem.reason()) == FailureReason.RANGE_NOT_ALLOWED;
             throw new Failure(Printable.line(problem.detail())
                     + (lacksPrefix ? " Give a PREFIX that you may read: 'varve whoami' lists your rights." : "")
                     + " An administrator can allow this command with 'varve user grant NAME " + rights + "'.");

@@ -5,6 +5,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Printable;
 import dev.varve.cli.insight.Table;
 import dev.varve.client.RefusedException;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
@@ -21,10 +22,9 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Recovers the root and all shards that have lost their majority, each from its best replica. It keeps no state: after
@@ -38,7 +38,21 @@ final class RecoverAll {
     /** A refusal is final if it has lasted for so many looks. The root's leader needs a moment to list lost jobs. */
     private static final int FINAL_LOOKS = 10;
 
-    private static final Pattern RESTORED_SHARD = Pattern.compile("--shard (\\d{1,9}) ");
+    /**
+     * Why the cluster refuses to recover a group.
+     *
+     * @param shard the shard that needs a backup. It can be a younger one that the root has lost, and no list shows
+     */
+    private record Refusal(String message, @Nullable FailureReason reason, int shard) {
+
+        static Refusal of(int id, Failure failure) {
+            String message = String.valueOf(failure.getMessage());
+            return failure.getCause() instanceof RefusedException refused
+                    ? new Refusal(
+                            message, FailureReason.ofCode(refused.reason()), refused.shard() < 0 ? id : refused.shard())
+                    : new Refusal(message, null, id);
+        }
+    }
 
     private final ShardClient shards;
     private final Console console;
@@ -59,8 +73,7 @@ final class RecoverAll {
     /** The groups whose recovery has failed, or was left to another request. */
     private final Set<Integer> tried = new TreeSet<>();
 
-    /** Why the cluster refuses to recover a group. Servers have no codes for the causes, so their words decide. */
-    private final Map<Integer, String> refusals = new TreeMap<>();
+    private final Map<Integer, Refusal> refusals = new TreeMap<>();
 
     /** The groups without a leader at the last look. */
     private SortedSet<Integer> leaderless = new TreeSet<>();
@@ -141,12 +154,12 @@ final class RecoverAll {
     /** A root that needs no recovery soon has a leader, as after an interrupted recovery. */
     private void planRoot() throws IOException {
         if (!check(ROOT)) {
-            String refusal = String.valueOf(refusals.remove(ROOT));
-            if (refusal.contains("has no shards")) {
-                throw new Failure(refusal);
+            Refusal refusal = Objects.requireNonNull(refusals.remove(ROOT));
+            if (refusal.reason == FailureReason.NO_SHARDS) {
+                throw new Failure(refusal.message);
             }
             var _ = shards.await(
-                    "The root has no leader, and cannot be recovered: " + refusal.replaceFirst("\\.$", ""),
+                    "The root has no leader, and cannot be recovered: " + refusal.message.replaceFirst("\\.$", ""),
                     _ -> !shards.rootLacksLeader());
         }
     }
@@ -184,9 +197,9 @@ final class RecoverAll {
             if (!is(e, ErrorCode.INVALID_ARGUMENT, ErrorCode.STORE_BLOCKED, ErrorCode.OVERLOADED)) {
                 throw e;
             }
-            refusals.put(id, String.valueOf(e.getMessage()));
+            refusals.put(id, Refusal.of(id, e));
             recoveries.computeIfPresent(id, (_, plan) -> plan.recovered() ? plan : null);
-            if (says(id, "Remove it with")) {
+            if (isRefused(id, FailureReason.SHARD_MERGED)) {
                 removals.add(id);
             }
             return false;
@@ -220,7 +233,7 @@ final class RecoverAll {
         }
         refusals.forEach((id, why) -> console.say("Shard " + id
                 + (isLeftOut(id)
-                        ? " is left out. " + why
+                        ? " is left out. " + why.message
                         : removals.contains(id)
                                 ? " is retired, and is removed once other shards serve its keys."
                                 : " depends on the recovery of these.")));
@@ -230,15 +243,18 @@ final class RecoverAll {
     /** The source of a merge goes first if only its log has the merge. */
     private boolean followsItsSource(ShardJob job) {
         Integer source = job.partner();
-        return source != null && recoveries.containsKey(source) && says(job.shard(), " first");
+        return source != null
+                && recoveries.containsKey(source)
+                && isRefused(job.shard(), FailureReason.OTHER_GROUP_FIRST);
     }
 
-    private boolean says(int id, String words) {
-        return refusals.getOrDefault(id, "").contains(words);
+    private boolean isRefused(int id, FailureReason reason) {
+        Refusal refusal = refusals.get(id);
+        return refusal != null && refusal.reason == reason;
     }
 
     private boolean waitsForAnother(int id) {
-        return removals.contains(id) || says(id, " first");
+        return removals.contains(id) || isRefused(id, FailureReason.OTHER_GROUP_FIRST);
     }
 
     private boolean isLeftOut(int id) {
@@ -335,7 +351,7 @@ final class RecoverAll {
             console.say("Removed the retired shard " + id + ".");
             return tried.add(id);
         } catch (Failure e) {
-            refusals.put(id, String.valueOf(e.getMessage()));
+            refusals.put(id, Refusal.of(id, e));
             return false;
         }
     }
@@ -346,16 +362,17 @@ final class RecoverAll {
         console.say("Recovering " + name + " from node " + Printable.of(plan.from()) + count + "...");
         try {
             recoveries.put(id, shards.recover(id, plan.from(), true));
-            tried.removeIf(other -> says(other, " first"));
+            tried.removeIf(other -> isRefused(other, FailureReason.OTHER_GROUP_FIRST));
             return true;
         } catch (Failure e) {
-            String why = String.valueOf(e.getMessage());
-            if (why.contains("nother request recovers") || why.contains("needs no recovery")) {
+            Refusal why = Refusal.of(id, e);
+            if (why.reason == FailureReason.RECOVERY_RUNNING || why.reason == FailureReason.HAS_MAJORITY) {
                 recoveries.remove(id);
                 console.say("Skipping " + name + ": another request recovers it, or it has a majority again.");
             } else {
                 refusals.put(id, why);
-                console.say("The recovery of " + name + (waitsForAnother(id) ? " must wait. " : " has failed. ") + why);
+                console.say("The recovery of " + name + (waitsForAnother(id) ? " must wait. " : " has failed. ")
+                        + why.message);
             }
             tried.add(id);
             return false;
@@ -364,7 +381,9 @@ final class RecoverAll {
 
     /** Returns whether no running node has a replica from which a group could be recovered. */
     private boolean needsBackup(int id) {
-        return says(id, "restore a backup") && !waitsForAnother(id) && !awaited.contains(id);
+        return (isRefused(id, FailureReason.NEEDS_BACKUP) || isRefused(id, FailureReason.ONLY_OLDER_REPLICAS))
+                && !waitsForAnother(id)
+                && !awaited.contains(id);
     }
 
     /**
@@ -413,7 +432,7 @@ final class RecoverAll {
 
     /** Names the groups without a leader at the last look, and their remedies. */
     String remedies() {
-        String lost = names(leaderless.stream().filter(this::needsBackup).map(this::toRestore));
+        String lost = names(leaderless.stream().filter(this::needsBackup).map(id -> refusal(id).shard));
         String open = names(leaderless.stream().filter(id -> !needsBackup(id)));
         List<String> sentences = new ArrayList<>();
         if (!lost.isEmpty()) {
@@ -422,8 +441,8 @@ final class RecoverAll {
                             + " backup. 'varve restore --shard' restores a shard alone; see docs/operations/restore-shards.md.");
         }
         leaderless.stream()
-                .filter(id -> needsBackup(id) && says(id, "older replicas"))
-                .map(refusals::get)
+                .filter(id -> needsBackup(id) && isRefused(id, FailureReason.ONLY_OLDER_REPLICAS))
+                .map(id -> refusal(id).message)
                 .distinct()
                 .forEach(sentences::add);
         gaps.forEach(gap -> sentences.add("No shard has " + ShardText.keys(gap) + "."));
@@ -440,10 +459,8 @@ final class RecoverAll {
         return String.join(" ", sentences);
     }
 
-    /** The refusal of an old shard can concern a younger one that the root has lost, and that no list shows. */
-    private int toRestore(int id) {
-        Matcher named = RESTORED_SHARD.matcher(refusals.getOrDefault(id, ""));
-        return named.find() ? Integer.parseInt(named.group(1)) : id;
+    private Refusal refusal(int id) {
+        return Objects.requireNonNull(refusals.get(id));
     }
 
     private static String names(Stream<Integer> ids) {

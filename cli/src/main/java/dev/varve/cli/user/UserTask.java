@@ -10,6 +10,7 @@ import dev.varve.cli.Usage;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.UserJson;
@@ -25,8 +26,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -263,10 +262,6 @@ abstract sealed class UserTask implements Callable<Integer> {
             })
     static final class Add extends OfOne {
 
-        /** Its group has the sentences about the shards that lack the last change. */
-        private static final Pattern EXISTED = Pattern.compile(
-                "This request changed nothing \\(user '[^']*' exists[^)]*\\), but (.*?)( See the current state.*)?$");
-
         @Mixin
         private RightOptions rights = new RightOptions();
 
@@ -297,15 +292,18 @@ abstract sealed class UserTask implements Callable<Integer> {
             return "The user '" + name + "' exists already. Change it with 'varve user grant' and 'varve user revoke'.";
         }
 
-        /** While a shard lacks a change, only the words of the failure tell whether this request has made the user. */
+        /** While a shard lacks a change, the reason tells whether this request has made the user. */
         private void requireSaved(OutcomeUnknownException failure) {
-            String words = Printable.line(ErrorMessage.of(failure));
-            Matcher existed = EXISTED.matcher(words);
-            if (existed.lookingAt()) {
-                throw new Failure(exists() + " Note that " + existed.group(1), failure);
-            } else if (!words.startsWith("The change is saved, but ")) {
+            FailureReason reason = FailureReason.ofCode(failure.reason());
+            if (reason == FailureReason.CONDITION_FAILED) {
                 throw new Failure(
-                        words + " No secret was created. If the user exists, 'varve user secret " + name
+                        exists()
+                                + " Some shards have not confirmed the last change of the users; 'varve doctor' names them.",
+                        failure);
+            } else if (reason != FailureReason.CHANGE_SAVED) {
+                throw new Failure(
+                        Printable.line(ErrorMessage.of(failure))
+                                + " No secret was created. If the user exists, 'varve user secret " + name
                                 + "' prints one.",
                         failure);
             }

@@ -375,7 +375,7 @@ class ShardsCommandTest {
 
     @Test
     void aShardThatDependsOnAnotherAsksTooIfItsCopyDoesNotFit() {
-        refusal = refusal("Recover shard 2 first.");
+        refusal = refusal("Not yet.", "other-group-first");
         loseMajorities(List.of(), List.of(2, 3), id -> id == 3 && confirmed().isEmpty());
         UnaryOperator<String> plain = Objects.requireNonNull(answers);
         List<RecoveryCopy> full = List.of(new RecoveryCopy(3, "c", null, 0, 0, "its disk is full"));
@@ -487,11 +487,12 @@ class ShardsCommandTest {
         assertThat(confirmed()).isEmpty();
     }
 
-    private static String refusal(String detail) {
-        return "{\"code\":\"invalid-argument\",\"title\":\"Refused\",\"detail\":\"" + detail + "\"}";
+    private static String refusal(String detail, String reason) {
+        return "{\"code\":\"invalid-argument\",\"title\":\"Refused\",\"reason\":\"" + reason + "\",\"detail\":\""
+                + detail + "\"}";
     }
 
-    private volatile String refusal = refusal("No usable replica.");
+    private volatile String refusal = refusal("No usable replica.", "");
 
     /** Shard 1 survives on d, the others on c. A shard has its leader after its recovery. */
     private void loseMajorities(List<ShardJob> jobs, List<Integer> listed, IntPredicate isRefused) {
@@ -571,7 +572,7 @@ class ShardsCommandTest {
 
     @Test
     void aShardThatOnlyABackupCanBringBackIsNotWaitedFor() {
-        refusal = refusal("No node that answers has a usable replica. Start a node that has one, or restore a backup.");
+        refusal = refusal("No usable replica.", "needs-backup");
         loseMajorities(List.of(), List.of(1, 2), id -> id == 1);
         assertThat(shell.run("shards", "recover", "--all", "--yes", "--timeout=1h"))
                 .isEqualTo(ExitCode.FAILED);
@@ -583,15 +584,13 @@ class ShardsCommandTest {
 
     @Test
     void aShardThatAnotherRequestRecoversIsSkippedAndHasNotFailed() {
-        for (String detail : List.of(
-                "Another request recovers shard 1 from node 'd'; nothing was changed.",
-                "Most voters of shard 1 run, so it needs no recovery; nothing was changed.")) {
+        for (String reason : List.of("recovery-running", "has-majority")) {
             loseMajorities(List.of(), List.of(1, 2), _ -> false);
             UnaryOperator<String> recovering = Objects.requireNonNull(answers);
             answers = query -> {
                 String answer = recovering.apply(query);
                 changeStatus = query.startsWith("shard=1&from") ? 400 : 200;
-                return changeStatus == 400 ? refusal(detail) : answer;
+                return changeStatus == 400 ? refusal("No.", reason) : answer;
             };
             assertThat(shell.run("shards", "recover", "--all", "--yes", "-o", "json"))
                     .isZero();

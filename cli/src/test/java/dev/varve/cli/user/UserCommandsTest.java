@@ -45,7 +45,7 @@ class UserCommandsTest {
     /** Whether a shard lacks the changes. */
     private boolean unconfirmed;
 
-    private String unconfirmedPut = "Shard 3 lacks it.";
+    private String unconfirmedPut = "\"detail\":\"Shard 3 lacks it.\"";
 
     @TempDir
     private Path directory;
@@ -82,7 +82,7 @@ class UserCommandsTest {
         } else if (unconfirmed && path.contains("/secrets")) {
             answer(exchange, 202, "{\"id\":\"1\",\"secret\":\"vrv_1_new\",\"warning\":\"Shard 3 lacks it.\"}");
         } else if (unconfirmed && exchange.getRequestMethod().equals("PUT")) {
-            answer(exchange, 504, "{\"code\":\"outcome-unknown\",\"detail\":\"" + unconfirmedPut + "\"}");
+            answer(exchange, 504, "{\"code\":\"outcome-unknown\"," + unconfirmedPut + "}");
         } else if (path.contains("/secrets") && (!name.equals("last") || path.endsWith("?force=true"))) {
             answer(
                     exchange,
@@ -169,16 +169,15 @@ class UserCommandsTest {
     @Test
     void aUserThatIsSavedGetsItsSecretAlthoughAShardLacksItButOneThatExistedGetsNone() {
         unconfirmed = true;
-        unconfirmedPut = "The change is saved, but shard 3 has not confirmed it.";
+        unconfirmedPut = "\"reason\":\"change-saved\",\"detail\":\"Saved.\"";
         assertThat(shell.run("user", "add", "ann", "--url", url())).isEqualTo(ExitCode.FAILED);
         assertThat(shell.out()).isEqualTo("vrv_1_new\n");
         assertThat(shell.err()).contains("Keep the printed secret. Shard 3 lacks it.");
 
-        unconfirmedPut =
-                "This request changed nothing (user 'ann' exists, and was changed since it was read), but shard"
-                        + " 3 has not confirmed the last change. See the current state in /v1/users. It is safe to repeat.";
+        unconfirmedPut = "\"reason\":\"condition-failed\",\"remedy\":\"It is safe to repeat.\","
+                + "\"detail\":\"It was changed since it was read.\"";
         assertThat(refused("user", "add", "ann"))
-                .contains("The user 'ann' exists already", "shard 3 has not confirmed the last change.")
+                .contains("The user 'ann' exists already", "have not confirmed the last change")
                 .doesNotContain("since it was read", "It is safe");
         assertThat(shell.out()).isEmpty();
     }
@@ -202,8 +201,8 @@ class UserCommandsTest {
         assertThat(varve("user", "show", "anonymous"))
                 .isEqualTo("anonymous: no rights\n  request from 10.0.0.9, 2030-01-01T00:00:00Z\n");
         assertThat(refused("user", "show", "app")).contains("There is no such user");
-        assertThat(refused("user", "remove", "last")).contains("Or add --force.");
-        assertThat(refused("user", "secret", "last", "--remove", "1")).contains("Or add --force.");
+        assertThat(refused("user", "remove", "last")).contains("No. ", "or add --force");
+        assertThat(refused("user", "secret", "last", "--remove", "1")).contains("No. ", "or add --force");
         assertThat(varve("user", "secret", "last", "--remove", "1", "--force")).contains("was removed");
     }
 

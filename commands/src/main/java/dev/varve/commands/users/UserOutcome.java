@@ -1,5 +1,6 @@
 package dev.varve.commands.users;
 
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.storage.StoreException;
 import java.util.List;
@@ -22,9 +23,6 @@ public record UserOutcome(
         String message,
         @Nullable StoreException failure) {
 
-    /** Begins the failure of a saved change. Nodes send only the kind and text of a failure, so it never changes. */
-    private static final String SAVED = "the change is saved, but ";
-
     public static UserOutcome changed(long revision, @Nullable User user) {
         return new UserOutcome(revision, user, null, "", null);
     }
@@ -43,19 +41,20 @@ public record UserOutcome(
                 + shards.stream().map(String::valueOf).collect(Collectors.joining(", "))
                 + (shards.size() == 1 ? " has" : " have");
         String cause = refusal == null
-                ? SAVED + lacking + " not confirmed it"
+                ? "the change is saved, but " + lacking + " not confirmed it"
                 : "this request changed nothing (" + message + "), but " + lacking + " not confirmed the last change";
+        FailureReason reason = refusal == null
+                ? FailureReason.CHANGE_SAVED
+                : refusal == Refusal.CONDITION_FAILED ? FailureReason.CONDITION_FAILED : null;
         return failed(new StoreException(
                 StoreException.Kind.OUTCOME_UNKNOWN,
                 cause + ", and may still use the former users, quotas and functions. A shard gets the change when its"
-                        + " leader reaches the root; 'varve doctor' names the shards that lack it"));
+                        + " leader reaches the root; 'varve doctor' names the shards that lack it",
+                reason == null ? null : reason.asCause()));
     }
 
     /** Returns whether the root has committed the change. It has failed all the same if a shard lacks it. */
     public boolean isSaved() {
-        return failure == null
-                ? refusal == null
-                : failure.kind() == StoreException.Kind.OUTCOME_UNKNOWN
-                        && String.valueOf(failure.getMessage()).startsWith(SAVED);
+        return failure == null ? refusal == null : FailureReason.of(failure) == FailureReason.CHANGE_SAVED;
     }
 }

@@ -39,6 +39,7 @@ export interface Comparison {
 }
 
 export interface Finding {
+  repository?: string;
   id: string;
   severity: string;
   node: string | null;

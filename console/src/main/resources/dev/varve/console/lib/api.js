@@ -27,6 +27,8 @@ export class ApiError extends Error {
     /** @type {string | undefined} */
     this.code = problem.code;
     /** @type {string | undefined} */
+    this.reason = problem.reason;
+    /** @type {string | undefined} */
     this.remedy = problem.remedy;
     this.headers = headers;
   }

@@ -23,17 +23,6 @@ function verdict(repositories, [first, ...more]) {
   return ['good', `The backups work. The newest moment that can be restored was ${relative(Math.max(...moments))}.`];
 }
 
-/**
- * Returns the repository that a finding is about. Its message names it after the first "in", unless it has no name.
- * @param {Finding} finding @param {Repository[]} repositories
- */
-function subject({ message }, repositories) {
-  const rest = message.slice(message.indexOf(' in ') + ' in '.length);
-  const [named] = repositories.filter(({ name }) => rest.startsWith(name) && /[ .,]/.test(rest[name.length]))
-    .sort((a, b) => b.name.length - a.name.length);
-  return named ?? repositories.find(({ repository }) => !repository);
-}
-
 const firstSteps = () => card('First steps', null,
   h('p', null, 'Make backups and archive the log, for as long as this command runs:'),
   repositoryCommand('backup', 'run', 'REPOSITORY', ...thisServer('--url')),
@@ -71,7 +60,7 @@ export function show(view) {
     const problems = found.filter(tone);
     const [style, sentence] = verdict(repositories, problems);
     /** @param {Repository} repository */
-    const own = (repository) => problems.filter((f) => subject(f, repositories) === repository);
+    const own = (repository) => problems.filter((f) => f.repository === repository.name);
     render(top, h('div', `note health ${style}`, h('p', { role: 'status' }, sentence)),
       repositories.toSorted((a, b) => own(b).length - own(a).length)
         .map((each) => repositoryCard(each, own(each), may('admin') && dropButton(each))),

@@ -6,6 +6,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
@@ -248,16 +249,23 @@ public final class CommandCodec {
     static void failure(BodyWriter out, StoreException failure) {
         out.text(WireNames.FAILURES.name(failure.kind())).text(String.valueOf(failure.getMessage()));
         Descriptor descriptor = WrongShard.of(failure);
+        FailureReason reason = FailureReason.of(failure);
         if (descriptor != null) {
             out.longBytes(descriptor.encode());
+        } else if (reason != null && failure.kind() != StoreException.Kind.BLOCKED) {
+            out.text(reason.code());
         }
     }
 
     static StoreException failure(BodyReader in) {
         StoreException failure = new StoreException(WireNames.FAILURES.constant(in.text()), in.text());
-        return failure.kind() == StoreException.Kind.BLOCKED && in.hasMore()
-                ? WrongShard.failure(descriptor(in))
-                : failure;
+        if (!in.hasMore()) {
+            return failure;
+        } else if (failure.kind() == StoreException.Kind.BLOCKED) {
+            return WrongShard.failure(descriptor(in));
+        }
+        FailureReason reason = FailureReason.ofCode(in.text());
+        return reason == null ? failure : reason.addTo(failure);
     }
 
     /** Encodes the outcome of a request without operations. */

@@ -2,6 +2,7 @@ package dev.varve.replication.messages;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.functions.Library;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.quotas.QuotaChange;
@@ -166,7 +167,7 @@ public final class UserCodec {
         BodyWriter out = new BodyWriter(64);
         StoreException failure = outcome.failure();
         if (failure != null) {
-            out.u8(FAILED).text(WireNames.FAILURES.name(failure.kind())).text(String.valueOf(failure.getMessage()));
+            CommandCodec.failure(out.u8(FAILED), failure);
         } else if (outcome.refusal() != null) {
             out.u8(REFUSED).u8(outcome.refusal().number()).text(outcome.message());
         } else {
@@ -193,8 +194,16 @@ public final class UserCodec {
                 yield UserOutcome.changed(revision, row.length == 0 ? null : UserRow.decode(key, row, revision));
             }
             case REFUSED -> UserOutcome.refused(Refusal.of(in.u8()), in.text());
-            case FAILED -> UserOutcome.failed(new StoreException(WireNames.FAILURES.constant(in.text()), in.text()));
+            case FAILED -> UserOutcome.failed(withReason(CommandCodec.failure(in)));
             default -> throw new IllegalArgumentException("unknown outcome of a user change: " + kind);
         };
+    }
+
+    /** A leader of 0.6.0 sends no reason. Its words are final, so they tell whether it has saved the change. */
+    private static StoreException withReason(StoreException failure) {
+        return failure.kind() == StoreException.Kind.OUTCOME_UNKNOWN
+                        && failure.getMessage().startsWith("the change is saved, but ")
+                ? FailureReason.CHANGE_SAVED.addTo(failure)
+                : failure;
     }
 }

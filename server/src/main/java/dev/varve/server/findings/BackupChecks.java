@@ -32,6 +32,7 @@ public final class BackupChecks {
     private static final Pattern PLAIN = Pattern.compile("[\\w/][\\w/:.@+-]*");
 
     private final RepositoryStatus status;
+    private final String name;
     private final Instant now;
 
     /** Such as " in /mnt/backups"; empty for an unnamed repository. */
@@ -44,6 +45,7 @@ public final class BackupChecks {
     private BackupChecks(RepositoryStatus status, String name, Instant now) {
         RepositoryStatus.Place place = status.repository();
         this.status = status;
+        this.name = name;
         this.now = now;
         this.where = place == null ? "" : " in " + name;
         this.location = place == null ? "REPOSITORY" : word(place.location(), "REPOSITORY");
@@ -220,6 +222,6 @@ public final class BackupChecks {
     }
 
     private void add(String id, Finding.Severity severity, String message, String remedy) {
-        found.add(new Finding(id, severity, null, message, remedy));
+        found.add(new Finding(id, severity, null, message, remedy, name));
     }
 }

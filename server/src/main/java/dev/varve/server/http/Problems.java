@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Refusals;
@@ -103,9 +104,12 @@ final class Problems {
         }
         String text = sentence(failure);
         int remedy = text.lastIndexOf(BEFORE_REMEDY) + BEFORE_REMEDY.length();
-        return text.contains(BEFORE_REMEDY)
-                ? new Problem(code, text.substring(0, remedy - 1), text.substring(remedy))
-                : new Problem(code, text, code == ErrorCode.OUTCOME_UNKNOWN ? ifUnknown : "Nothing was changed.");
+        return withReason(
+                failure,
+                text.contains(BEFORE_REMEDY)
+                        ? new Problem(code, text.substring(0, remedy - 1), text.substring(remedy))
+                        : new Problem(
+                                code, text, code == ErrorCode.OUTCOME_UNKNOWN ? ifUnknown : "Nothing was changed."));
     }
 
     /** The deadline passed while a user was being changed. */
@@ -119,7 +123,7 @@ final class Problems {
     /** The failure of a change of a user. */
     static Problem ofUserChange(ServiceException failure) {
         return failure.kind() == ServiceException.Kind.OUTCOME_UNKNOWN
-                ? new Problem(ErrorCode.OUTCOME_UNKNOWN, sentence(failure), SEE_USERS)
+                ? of(failure).worded(sentence(failure), SEE_USERS)
                 : of(failure);
     }
 
@@ -150,6 +154,17 @@ final class Problems {
     }
 
     static Problem of(ServiceException failure) {
+        return withReason(failure, ofKind(failure));
+    }
+
+    private static Problem withReason(ServiceException failure, Problem problem) {
+        FailureReason reason = failure.reason();
+        return reason == null
+                ? problem
+                : new Problem(problem.code(), problem.detail(), problem.remedy(), -1, reason.code(), failure.shard());
+    }
+
+    private static Problem ofKind(ServiceException failure) {
         return switch (failure.kind()) {
             case INVALID_ARGUMENT ->
                 new Problem(ErrorCode.INVALID_ARGUMENT, sentence(failure), "Correct the request; nothing was changed.");

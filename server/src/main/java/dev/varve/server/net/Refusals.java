@@ -24,12 +24,11 @@ public final class Refusals {
      * nothing was changed. That would tell a reader that the request was taken for a write.
      */
     public static Problem ofRead(Problem problem) {
-        return new Problem(
-                problem.code(), withoutEffect(problem.detail()), withoutEffect(problem.remedy()), problem.condition());
+        return problem.worded(withoutEffect(problem.detail()), withoutEffect(problem.remedy()));
     }
 
     private static String withoutEffect(String text) {
-        return text.contains("othing was") ? NO_EFFECT.matcher(text).replaceFirst("") : text;
+        return NO_EFFECT.matcher(text).replaceFirst("");
     }
 
     /** The server has too many requests in progress, or too little memory. */

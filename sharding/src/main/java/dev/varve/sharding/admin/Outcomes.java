@@ -18,7 +18,6 @@ import dev.varve.sharding.admin.Recovery.Question;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.RecoveryCheck;
-import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.io.IOException;
@@ -96,7 +95,7 @@ final class Outcomes {
             List<Decision> batch = decisions.subList(from, Math.min(decisions.size(), from + BATCH));
             Backoff backoff = new Backoff(peers.in(Math.min(FINISH_MILLIS, deadline.leftMillis() / 2)));
             while (!finish(shard, batch)) {
-                backoff.pauseOrThrow(RequestCheck.invalid(
+                backoff.pauseOrThrow(RecoveryCheck.afterOther(
                         "shard " + batch.getFirst().row().attempt().home() + " has decided a write that shard " + shard
                                 + " may have yet to finish, and that shard does not confirm it",
                         "Start or recover shard " + shard + " first"));

@@ -1,6 +1,7 @@
 package dev.varve.sharding.admin;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.messages.BodyReader;
@@ -319,7 +320,7 @@ final class Recovery {
                     patience.leftMillis() > Backoff.PAUSE_MILLIS_MAX ? Kind.NO_LEADER : Kind.BLOCKED,
                     "the root has no leader; nothing was changed. Start most of its voters. If they are lost for good,"
                             + " first run 'varve shards recover 0'",
-                    e);
+                    FailureReason.OTHER_GROUP_FIRST.asCause());
         }
     }
 
@@ -367,7 +368,9 @@ final class Recovery {
                 var _ = peers.call(node, ShardHost.NODE, CALL, claim, peers.in(ANSWER_MILLIS));
             }
         } catch (StoreException e) {
-            throw e.kind() == Kind.BLOCKED ? e : RecoveryCheck.later(e.getMessage());
+            throw e.kind() == Kind.BLOCKED
+                    ? FailureReason.RECOVERY_RUNNING.addTo(e)
+                    : RecoveryCheck.later(e.getMessage());
         }
     }
 
@@ -422,7 +425,8 @@ final class Recovery {
     private synchronized byte[] grant(Question.Claim claim) {
         Grant last = granted;
         if (last != null && last.claim.epoch() == claim.epoch() && !last.claim.equals(claim) && !last.end.hasPassed()) {
-            throw RecoveryCheck.runsAlready(Descriptor.ROOT, last.claim.node());
+            StoreException refusal = RecoveryCheck.runsAlready(Descriptor.ROOT, last.claim.node());
+            throw new StoreException(Kind.BLOCKED, refusal.getMessage()); // The claimant knows it by this kind.
         }
         granted = new Grant(claim, peers.in(CLAIM_MILLIS));
         return NOTHING;

@@ -50,7 +50,7 @@ public record LossCheck(
         }
         Job job = catalogue.jobOf(shard);
         if (archives != null && job != null && known.descriptor(shard) == null && archives.on(node, shard) == null) {
-            throw invalid(
+            throw RecoveryCheck.afterOther(
                     "no node knows that shard " + shard + " was created, and node '" + node + "' has no archive of it",
                     "Recover shard " + job.shard() + " first");
         }
@@ -123,9 +123,10 @@ public record LossCheck(
             }
         }
         if (descriptor == null) {
-            throw invalid(
-                    "no node knows that shard " + shard + " was created",
-                    job == null ? "'varve shards list' shows the shards" : "Recover shard " + job.shard() + " first");
+            String cause = "no node knows that shard " + shard + " was created";
+            throw job == null
+                    ? invalid(cause, "'varve shards list' shows the shards")
+                    : RecoveryCheck.afterOther(cause, "Recover shard " + job.shard() + " first");
         } else if (job != null
                 && job.kind() == Job.Kind.SPLIT
                 && job.shard() == shard

@@ -1,7 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.sharding.jobs.RequestCheck.invalid;
-
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Merge;
@@ -71,7 +69,7 @@ final class MergeRecovery {
 
     private static void requireTarget(int source, int target, Picture picture) {
         if (picture.leader(target) == null) {
-            throw invalid(
+            throw RecoveryCheck.afterOther(
                     "shard " + source + " is being merged with shard " + target
                             + ", which decides that and has no leader",
                     "Start or recover shard " + target + " first");
@@ -115,7 +113,7 @@ final class MergeRecovery {
         } else if (!catalogue.isGone(merge.merged())
                 && !catalogue.isRetired(merge.merged())
                 && picture.leader(merge.merged()) == null) {
-            throw invalid(
+            throw RecoveryCheck.afterOther(
                     "shard " + id + " has been merged into shard " + merge.merged() + ", which has no leader",
                     "Start or recover shard " + merge.merged() + " first");
         } else if (!catalogue.isRetired(id)) {
@@ -123,7 +121,7 @@ final class MergeRecovery {
         } else if (id == merge.target() && !hasEnded(merge.source(), catalogue, picture)) {
             throw picture.leader(merge.source()) != null
                     ? RecoveryCheck.later("shard " + merge.source() + " has not finished the merge yet")
-                    : invalid(
+                    : RecoveryCheck.afterOther(
                             "shard " + merge.source() + " has no leader, and may still wait for the outcome of its"
                                     + " merge with shard " + id,
                             "Start its nodes, or run 'varve shards recover " + merge.source() + " --empty' first");

@@ -2,6 +2,7 @@ package dev.varve.sharding.jobs;
 
 import static dev.varve.sharding.jobs.RequestCheck.invalid;
 
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.RestoredRow;
@@ -30,9 +31,9 @@ public final class RecoveryCheck {
     /** Checks what needs no other node. */
     public static void checkBasics(int shard, @Nullable String from, Catalogue catalogue, List<String> nodes) {
         if (!catalogue.isEnabled()) {
-            throw invalid(
+            throw FailureReason.NO_SHARDS.addTo(invalid(
                     "the cluster has no shards",
-                    "If most of its nodes are lost for good, start one of the others with --force-new-cluster");
+                    "If most of its nodes are lost for good, start one of the others with --force-new-cluster"));
         } else if (catalogue.isGone(shard)) {
             throw invalid("shard " + shard + " has no keys, and is removed", "'varve shards list' shows the shards");
         } else if (shard != Descriptor.ROOT && !catalogue.shards().contains(shard)) {
@@ -84,7 +85,8 @@ public final class RecoveryCheck {
         }
         for (int child : children) {
             if (!best.hasSplitOff(child)) {
-                throw invalid(
+                throw needsBackup(
+                        shard,
                         "the replica on node '" + from + "' is from before the split that created shard " + child
                                 + ", so two groups would have the same keys",
                         "Start a node with a later replica of " + name(shard) + ", or " + restore(shard));
@@ -111,16 +113,26 @@ public final class RecoveryCheck {
                         + " --data DIR', and then 'varve shards recover " + shard + " --from NODE --restored'";
     }
 
+    static StoreException needsBackup(int shard, String cause, String remedy) {
+        return FailureReason.NEEDS_BACKUP.addTo(invalid(cause, remedy), shard);
+    }
+
+    /** Returns the refusal of a recovery that depends on another group. */
+    public static StoreException afterOther(String cause, String remedy) {
+        return FailureReason.OTHER_GROUP_FIRST.addTo(invalid(cause, remedy));
+    }
+
     static StoreException hasNoReplica(int shard) {
-        return invalid(
+        return needsBackup(
+                shard,
                 "no node that answers has a usable replica of " + name(shard),
                 "Start a node that has one, or " + restore(shard));
     }
 
     static StoreException isMerged(int shard, Merge merge, String detail) {
-        return invalid(
+        return FailureReason.SHARD_MERGED.addTo(invalid(
                 "shard " + shard + " has been merged into shard " + merge.merged() + ", " + detail,
-                "Remove it with 'varve shards recover " + shard + " --empty'");
+                "Remove it with 'varve shards recover " + shard + " --empty'"));
     }
 
     /** Checks that a group cannot elect a leader, and returns its present epoch. */
@@ -278,18 +290,17 @@ public final class RecoveryCheck {
     }
 
     private static StoreException hasMajority(int shard) {
-        return invalid(
+        return FailureReason.HAS_MAJORITY.addTo(invalid(
                 "most voters of " + name(shard) + " run, so it needs no recovery",
                 shard == Descriptor.ROOT
                         ? "Remove lost nodes with 'varve cluster remove'"
-                        : "Replace a lost replica with 'varve shards move'");
+                        : "Replace a lost replica with 'varve shards move'"));
     }
 
     public static StoreException runsAlready(int shard, String node) {
-        return new StoreException(
-                Kind.BLOCKED,
-                "another request recovers " + name(shard) + " from node '" + node
-                        + "'; nothing was changed. 'varve shards list' shows the result");
+        return FailureReason.RECOVERY_RUNNING.addTo(invalid(
+                "another request recovers " + name(shard) + " from node '" + node + "'",
+                "'varve shards list' shows the result"));
     }
 
     public static StoreException later(String cause) {

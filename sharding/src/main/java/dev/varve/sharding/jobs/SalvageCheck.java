@@ -2,6 +2,7 @@ package dev.varve.sharding.jobs;
 
 import static dev.varve.sharding.jobs.RequestCheck.invalid;
 
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.MergePlan;
@@ -182,7 +183,8 @@ public final class SalvageCheck {
         }
         Catalogue.Listed row = catalogue.listed(lost.id());
         if (row != null && row.epoch() > 0 && RestoredRow.isAwaited(row.voters())) { // Its store may be staged.
-            throw invalid(
+            throw RecoveryCheck.needsBackup(
+                    lost.id(),
                     "no node that answers has a usable replica of shard " + lost.id()
                             + ", whose last recovery was interrupted",
                     "Run 'varve shards recover " + lost.id() + " --from "
@@ -201,14 +203,14 @@ public final class SalvageCheck {
             if (ancestor != null
                     && ancestor.unappliedChildren().stream().anyMatch(line::contains)
                     && canGoOn(ancestor)) {
-                throw invalid(
+                throw RecoveryCheck.afterOther(
                         "shard " + lost.id() + " gets its replica when shard " + id + " applies its log",
                         "Start or recover shard " + id + " first");
             }
         }
         Merge merge = lost.mergedFrom();
         if (merge != null && isGivenUp(merge)) {
-            throw invalid(
+            throw RecoveryCheck.afterOther(
                     "shard " + lost.id() + " has no replica, but the shards that were merged into it have their keys",
                     "Recover the shards " + merge.target() + " and " + merge.source() + " first. Or "
                             + RecoveryCheck.restore(lost.id()));
@@ -217,7 +219,7 @@ public final class SalvageCheck {
 
     /** The shard stays whole, so that a backup can restore it. */
     private static StoreException onlyInPart(int lost, List<Survivor> donors) {
-        return invalid(
+        StoreException refusal = invalid(
                 "no node that answers has a usable replica of shard " + lost + ", and older replicas have only a part"
                         + " of its keys: "
                         + donors.stream()
@@ -226,6 +228,7 @@ public final class SalvageCheck {
                 "Start a node that has one, or " + RecoveryCheck.restore(lost) + ". Without a backup, give --empty"
                         + " instead of --restored. Either way the command saves a copy of each older replica, and"
                         + " 'varve restore COPY --all --into URL' puts its keys back");
+        return FailureReason.ONLY_OLDER_REPLICAS.addTo(refusal, lost);
     }
 
     /** Returns the replicas of older shards that have the latest state of some keys of a lost shard. */
@@ -299,7 +302,7 @@ public final class SalvageCheck {
                     && known.mergeOf(other.id()) == null
                     && other.range().overlaps(donor.descriptor().range())
                     && replicas.apply(other.id()).values().stream().noneMatch(Survivor::leads)) {
-                throw invalid(
+                throw RecoveryCheck.afterOther(
                         "the replica on node '" + donor.node() + "' also has keys of shard " + other.id()
                                 + ", which has no leader",
                         "Start or recover shard " + other.id() + " first");
@@ -339,7 +342,7 @@ public final class SalvageCheck {
             own = Donors.without(own, taken);
         }
         if (own.isEmpty()) {
-            throw invalid(
+            throw RecoveryCheck.afterOther(
                     "younger shards have all keys of shard " + old.id() + ", so the root's leader removes it",
                     "Start or recover the root first");
         }
@@ -427,7 +430,7 @@ public final class SalvageCheck {
             if (merge != null
                     && (merge.source() == shard
                             || (merge.target() == shard && !has(own, merge) && !catalogue.isGone(merge.merged())))) {
-                throw invalid(
+                throw RecoveryCheck.afterOther(
                         "the log of shard " + other.id() + " has a merge with shard " + shard,
                         "Start or recover shard " + other.id() + " first");
             }

@@ -6,6 +6,7 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.Survivor;
@@ -18,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** The pure decisions of a recovery. Shard 1 is on a, b and c. */
@@ -59,7 +61,15 @@ class RecoveryCheckTest {
     }
 
     private void refused(String from, String... words) {
-        assertThatThrownBy(() -> plan(from)).hasMessageContainingAll(words).hasMessageContaining("nothing was changed");
+        refused(from, null, List.of(words));
+    }
+
+    private void refused(String from, @Nullable FailureReason reason, List<String> words) {
+        assertThatThrownBy(() -> plan(from))
+                .hasMessageContainingAll(words.toArray(String[]::new))
+                .hasMessageContaining("nothing was changed")
+                .extracting(FailureReason::of)
+                .isEqualTo(reason);
     }
 
     private static Wish recover(String member, int epoch) {
@@ -74,7 +84,7 @@ class RecoveryCheckTest {
                 .hasMessageContaining("there is no shard 2");
         assertThatThrownBy(() -> RecoveryCheck.checkBasics(1, "x", scene.catalogue, Scene.NODES))
                 .hasMessageContaining("a, b, c, d, e");
-        refused("c", "no node that answers", "backup");
+        refused("c", FailureReason.NEEDS_BACKUP, List.of("no node that answers", "backup"));
     }
 
     @Test
@@ -95,7 +105,7 @@ class RecoveryCheckTest {
         assertThat(plan("c").epoch()).isEqualTo(1);
 
         survive("b:1", 2, 10);
-        refused("c", "needs no recovery");
+        refused("c", FailureReason.HAS_MAJORITY, List.of("needs no recovery"));
 
         oldVoters = List.of("c:1", "d:1", "e:1");
         survive("c:1", 2, 11);
@@ -124,7 +134,7 @@ class RecoveryCheckTest {
     void aSurvivorMustHaveEachKnownSplit() {
         children.add(2);
         survive("c:1", 2, 10);
-        refused("c", "before the split that created shard 2");
+        refused("c", FailureReason.NEEDS_BACKUP, List.of("before the split that created shard 2"));
 
         unapplied = List.of(2);
         survive("c:1", 2, 11);
@@ -146,7 +156,7 @@ class RecoveryCheckTest {
         runs = false;
         survive("b:1", 2, 10);
         survive("c:1", 2, 10);
-        refused("b", "another request");
+        refused("b", FailureReason.RECOVERY_RUNNING, List.of("another request"));
         survivors.remove("c");
         assertThat(plan("b").epoch()).isEqualTo(2);
     }

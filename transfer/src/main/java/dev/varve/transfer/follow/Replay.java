@@ -292,7 +292,7 @@ final class Replay implements AutoCloseable {
             int half = steps.size() / 2;
             apply(steps.subList(0, half), stored().plus(half, datesFields));
             apply(steps.subList(half, steps.size()), next);
-        } else if (Ticket.mayHelp(refusal) && create(Ticket.of(steps.getFirst()))) {
+        } else if (Ticket.mayHelp(steps.getFirst(), refusal) && create(Ticket.of(steps.getFirst()))) {
             apply(steps, next);
         } else {
             throw refused(steps.getFirst(), refusal.message());

@@ -34,8 +34,9 @@ record Ticket(byte[] key) {
             return 0
             """;
 
-    static boolean mayHelp(Refusal refusal) {
-        return refusal.message().contains("has keys in several shards");
+    /** Redis has one code for all limits. If a step has exceeded another one, it is refused again with its ticket. */
+    static boolean mayHelp(Step step, Refusal refusal) {
+        return refusal.message().startsWith("ERR ") && !step.keys().isEmpty();
     }
 
     static Ticket of(Step step) {

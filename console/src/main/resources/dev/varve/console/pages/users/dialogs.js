@@ -81,7 +81,7 @@ export async function addUser() {
       const wanted = name.value;
       if (created !== wanted) { // Otherwise only the secret has failed.
         await json(call).catch((error) => {
-          if (error.message.startsWith('The change is saved, but ')) return; // The secret then has the warning.
+          if (error.reason === 'change-saved') return; // The secret then has the warning.
           throw error.status === 412 ? new Error('This user exists.') : error;
         });
       }
