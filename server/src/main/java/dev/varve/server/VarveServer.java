@@ -72,7 +72,7 @@ public final class VarveServer implements AutoCloseable {
     private final ExecutorService shardWaits;
 
     private final Scripts scripts;
-    private final ClientPorts ports;
+    private final Node ports;
     private final CertificateWatch certificates;
     private final @Nullable WarmUp warmUp;
     private final AtomicBoolean closed = new AtomicBoolean();
@@ -83,7 +83,7 @@ public final class VarveServer implements AutoCloseable {
             ExecutorService reads,
             ExecutorService shardWaits,
             Scripts scripts,
-            ClientPorts ports,
+            Node ports,
             CertificateWatch certificates,
             @Nullable WarmUp warmUp) {
         this.options = options;
@@ -151,11 +151,11 @@ public final class VarveServer implements AutoCloseable {
         ThreadShare share = new ThreadShare(options.readThreads());
         Executor sharedReads = task -> share.execute(reads, task);
         ExecutorService shardWaits = Executors.newCachedThreadPool(newThreads("varve-shard-wait"));
-        ClientPorts ports = null;
+        Node ports = null;
         ServedStore served = null;
         try {
             ReadPool pool = new ReadPool(sharedReads, shardWaits, options.maxQueuedReads());
-            ports = new ClientPorts(options, environment, pool, redis, certificates.http());
+            ports = new Node(options, environment, pool, redis, certificates.http());
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();

@@ -36,11 +36,11 @@ final class WarmUp implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(WarmUp.class);
 
-    private final ClientPorts ports;
+    private final Node ports;
     private final Environment environment;
     private final OwnedThread thread = new OwnedThread("varve-warm-up", this::run);
 
-    private WarmUp(ClientPorts ports, Environment environment) {
+    private WarmUp(Node ports, Environment environment) {
         this.ports = ports;
         this.environment = environment;
     }
@@ -61,7 +61,7 @@ final class WarmUp implements AutoCloseable {
      *
      * @param ports the ports of the real server, which is ready afterwards
      */
-    static WarmUp start(ClientPorts ports, Environment environment) {
+    static WarmUp start(Node ports, Environment environment) {
         WarmUp warmUp = new WarmUp(ports, environment);
         warmUp.thread.start();
         return warmUp;

@@ -40,7 +40,7 @@ class ColdKeysTest {
     private final List<String> attempts = new CopyOnWriteArrayList<>();
 
     private StandaloneStore served;
-    private ClientPorts ports;
+    private Node ports;
 
     @BeforeEach
     void start() {
@@ -53,7 +53,7 @@ class ColdKeysTest {
         Store store = Store.open(directory, options.store(), environment);
         store.put("key".getBytes(US_ASCII), VALUE.getBytes(US_ASCII));
         served = new StandaloneStore(store, "a", reads);
-        ports = new ClientPorts(
+        ports = new Node(
                 options, environment, new ReadPool(reads, 100), VarveServer.scripts(options, environment), null);
         ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }

@@ -52,10 +52,10 @@ class ReplacedStoreTest {
         opened.forEach(ServedStore::close);
     }
 
-    private ClientPorts serve(ServerOptions options, ServedStore served, ExecutorService reads) {
+    private Node serve(ServerOptions options, ServedStore served, ExecutorService reads) {
         opened.add(served);
         ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
-        ClientPorts ports = new ClientPorts(
+        Node ports = new Node(
                 options, Environment.system(), pool, VarveServer.scripts(options, Environment.system()), null);
         ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         return ports;
@@ -80,7 +80,7 @@ class ReplacedStoreTest {
                 ExecutorService reads = Executors.newCachedThreadPool()) {
             confirmed.put("large".getBytes(US_ASCII), new byte[100_000], Durability.MAJORITY);
             AtomicReference<Store> present = new AtomicReference<>(confirmed);
-            ClientPorts ports = serve(options, replaceable(new StandaloneStore(confirmed, "a", reads), present), reads);
+            Node ports = serve(options, replaceable(new StandaloneStore(confirmed, "a", reads), present), reads);
             try (RawClient reader = new RawClient(ports.http().address())) {
                 List<RawClient> holders = new ArrayList<>();
                 for (int i = 0; i < 2; i++) {
@@ -115,7 +115,7 @@ class ReplacedStoreTest {
         List<Runnable> waiting = new CopyOnWriteArrayList<>();
         try (Store store = Store.open(data, StoreOptions.defaults());
                 ExecutorService reads = Executors.newCachedThreadPool()) {
-            ClientPorts ports = serve(
+            Node ports = serve(
                     ServerOptions.builder(data).http("127.0.0.1", 0).build(),
                     withoutLeader(new StandaloneStore(store, "a", reads), waiting),
                     reads);
@@ -163,7 +163,7 @@ class ReplacedStoreTest {
                 }
                 return false;
             });
-            ClientPorts ports = serve(
+            Node ports = serve(
                     ServerOptions.builder(data)
                             .http("127.0.0.1", 0)
                             .eventLoops(1)
@@ -202,7 +202,7 @@ class ReplacedStoreTest {
                 }
                 return false;
             });
-            ClientPorts ports =
+            Node ports =
                     serve(ServerOptions.builder(data).http("127.0.0.1", 0).build(), served, reads);
             try (RawClient client = new RawClient(ports.http().address())) {
                 failing.set(true);

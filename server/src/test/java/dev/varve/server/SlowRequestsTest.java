@@ -47,7 +47,7 @@ class SlowRequestsTest {
     private final ExecutorService reads = Executors.newCachedThreadPool();
     private final List<RawClient> clients = new ArrayList<>();
     private StandaloneStore served;
-    private ClientPorts ports;
+    private Node ports;
 
     @BeforeEach
     void start(@TempDir Path directory) {
@@ -59,7 +59,7 @@ class SlowRequestsTest {
         Environment gated = files.environment();
         Environment environment = new Environment(gated.files(), nanos::get, gated.wallClock(), gated.random());
         served = new StandaloneStore(Store.open(directory, options.store(), environment), "a", reads);
-        ports = new ClientPorts(
+        ports = new Node(
                 options, environment, new ReadPool(reads, 100), VarveServer.scripts(options, environment), null);
         ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }

@@ -39,7 +39,7 @@ class StatusJsonTest {
 
     private final ExecutorService reads = Executors.newCachedThreadPool();
     private ServedStore store;
-    private ClientPorts ports;
+    private Node ports;
     private RawClient client;
 
     @BeforeEach
@@ -53,7 +53,7 @@ class StatusJsonTest {
                         : method.invoke(store, arguments));
         results.put("replica", served);
         ServerOptions options = ServerOptions.builder(data).http("127.0.0.1", 0).build();
-        ports = new ClientPorts(
+        ports = new Node(
                 options,
                 Environment.system(),
                 new ReadPool(reads, 10),

@@ -45,7 +45,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles the ports for clients, HTTP and Redis, and the services behind them. */
-final class ClientPorts {
+final class Node {
 
     /** Interval of the checks whether the audit log needs a line about refusals. */
     private static final long AUDIT_MILLIS = 10_000;
@@ -68,7 +68,7 @@ final class ClientPorts {
      * @param tls the TLS settings of new connections; null if the server has no certificate
      * @throws StartupException if a port cannot be opened. All ports are then closed again
      */
-    ClientPorts(
+    Node(
             ServerOptions options,
             Environment environment,
             ReadPool pool,
@@ -139,7 +139,7 @@ final class ClientPorts {
     }
 
     private static String version() {
-        return Objects.requireNonNullElse(ClientPorts.class.getPackage().getImplementationVersion(), "unpackaged");
+        return Objects.requireNonNullElse(Node.class.getPackage().getImplementationVersion(), "unpackaged");
     }
 
     /**
