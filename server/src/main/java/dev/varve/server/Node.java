@@ -2,7 +2,9 @@ package dev.varve.server;
 
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.server.checks.Checks;
 import dev.varve.server.findings.Findings;
+import dev.varve.server.http.Endpoints;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
 import dev.varve.server.metrics.LogSyncMetrics;
@@ -22,7 +24,6 @@ import dev.varve.service.NodeCursors;
 import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
-import dev.varve.service.admin.QuotaAdmin;
 import dev.varve.service.admin.ScriptExchange;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
@@ -40,12 +41,17 @@ import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Assembles the ports for clients, HTTP and Redis, and the services behind them. */
-final class Node {
+/**
+ * The ports of a server, and the services behind them. The {@linkplain Feature features} plug in here. The ports open
+ * before the store does, so the parts that need the store exist only from {@link Feature#start} on.
+ */
+public final class Node {
 
     /** Interval of the checks whether the audit log needs a line about refusals. */
     private static final long AUDIT_MILLIS = 10_000;
@@ -54,13 +60,17 @@ final class Node {
     private final Environment environment;
     private final ReadPool pool;
     private final Scripts scripts;
+    private final List<Feature> features;
+    private final List<Checks> checks = new CopyOnWriteArrayList<>();
     private final EventLoops loops;
     private final HttpListener http;
     private final @Nullable RespListener resp;
     private final InsightParts insight = new InsightParts();
 
     /** Null until the store is open. */
-    private volatile @Nullable Services services;
+    private volatile @Nullable OpenStore open;
+
+    private record OpenStore(ServedStore served, ShardReads reads, Services services) {}
 
     /**
      * Binds the ports, before there is a store.
@@ -73,11 +83,13 @@ final class Node {
             Environment environment,
             ReadPool pool,
             Scripts scripts,
+            List<Feature> features,
             @Nullable Supplier<SslContext> tls) {
         this.options = options;
         this.environment = environment;
         this.pool = pool;
         this.scripts = scripts;
+        this.features = List.copyOf(features);
         SizeLimits limits = SizeLimits.of(options.store(), options.valueLimits());
         NetworkContext network = new NetworkContext(
                 options.timeouts(),
@@ -96,7 +108,14 @@ final class Node {
                     options.httpHost(),
                     options.httpPort(),
                     address -> new HttpListener(
-                            loops, address, security(address, tls), limits, options, pool, environment.wallClock()));
+                            loops,
+                            address,
+                            security(address, tls),
+                            routes(features),
+                            limits,
+                            options,
+                            pool,
+                            environment.wallClock()));
             ClusterSettings.Address redis = options.resp();
             resp = redis == null
                     ? null
@@ -121,6 +140,12 @@ final class Node {
             loops.close();
             throw e;
         }
+    }
+
+    /** Returns the table of the routes of the core and of some features. */
+    public static Endpoints routes(List<Feature> features) {
+        return new Endpoints(
+                features.stream().flatMap(feature -> feature.routes().stream()).toList());
     }
 
     private <T> T bind(String option, String host, int port, Function<InetSocketAddress, T> listener) {
@@ -170,14 +195,12 @@ final class Node {
                 ScriptExchange.of(scripts.shared(), served, admin.questions(), environment.allocator());
         loops.repeat(exchange::catchUp, ScriptExchange.LOOK_MILLIS);
         Findings findings =
-                new Findings(served, admin, backups, insight.checks(), insight::failures, options, environment);
+                new Findings(served, admin, backups, checks, insight.checks(), insight::failures, options, environment);
         loops.repeat(() -> findings.sample(() -> Totals.of(loops.metrics(), syncs)), Findings.SAMPLE_MILLIS);
         ShardReads reads = new ShardReads(
                 served, pool, options.readThreads(), loops.network().memory().large());
         reads.answerOthers(scripts, audit);
         scripts.node().setStretches(reads.stretches());
-        admin.quotas().start(environment, reads::noteIn);
-        loops.repeat(admin.quotas()::look, QuotaAdmin.LOOK_MILLIS);
         KeyValueService keys = new KeyValueService(reads);
         Watches watches = new Watches(logs, keys);
         Services present = new Services(
@@ -200,8 +223,10 @@ final class Node {
                         gauges(watches, waits, more),
                         loops.network().traffic().busiest()::report),
                 insight.start(served, reads, admin.questions(), loops, syncs, this::freeBytes, environment),
-                findings);
-        services = present;
+                findings,
+                new AtomicLong());
+        open = new OpenStore(served, reads, present);
+        features.forEach(feature -> feature.start(this));
         journal.start(served, admin.questions());
         boolean closed = options.closedWithoutUsers();
         AccessControl access = new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed);
@@ -240,8 +265,42 @@ final class Node {
         return options.data().toFile().getUsableSpace();
     }
 
+    // ---- For features ----
+
+    public ServerOptions options() {
+        return options;
+    }
+
+    public Environment environment() {
+        return environment;
+    }
+
+    /** The replicas and the users of this node. The store must be open. */
+    public ServedStore served() {
+        return open().served();
+    }
+
+    /** The access of reads to the replicas. The store must be open. */
+    public ShardReads reads() {
+        return open().reads();
+    }
+
+    /** The services of the core. The store must be open. */
+    public Services services() {
+        return open().services();
+    }
+
+    private OpenStore open() {
+        return Objects.requireNonNull(open, "there is no store yet");
+    }
+
+    /** Adds the checks of a feature. Their findings follow those of the features before it. */
+    public void addChecks(Checks added) {
+        checks.add(added);
+    }
+
     /** The threads and the timer of the ports. */
-    EventLoops loops() {
+    public EventLoops loops() {
         return loops;
     }
 
@@ -255,13 +314,14 @@ final class Node {
         return resp;
     }
 
-    /** Closes the ports with their remaining connections, and then the services. */
+    /** Closes the ports with their remaining connections, and then the features and the services. */
     void close() {
         loops.close();
         insight.close();
-        Services present = services;
+        features.forEach(Feature::close);
+        OpenStore present = open;
         if (present != null) {
-            present.close();
+            present.services().close();
         }
     }
 }

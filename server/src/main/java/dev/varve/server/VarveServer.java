@@ -155,7 +155,7 @@ public final class VarveServer implements AutoCloseable {
         ServedStore served = null;
         try {
             ReadPool pool = new ReadPool(sharedReads, shardWaits, options.maxQueuedReads());
-            ports = new Node(options, environment, pool, redis, certificates.http());
+            ports = new Node(options, environment, pool, redis, features(), certificates.http());
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
@@ -186,6 +186,11 @@ public final class VarveServer implements AutoCloseable {
             }
             throw e;
         }
+    }
+
+    /** Returns the features of a new server, in the order of their start and of their findings. */
+    static List<Feature> features() {
+        return List.of(new QuotaFeature());
     }
 
     /** Creates the allocator of this node. The largest value must fit, even if the heap is too small. */
@@ -292,6 +297,11 @@ public final class VarveServer implements AutoCloseable {
     /** The node of this server, for tests. */
     ServedStore served() {
         return served;
+    }
+
+    /** The services and ports of this server, for tests. */
+    Node node() {
+        return ports;
     }
 
     /** The certificates of its ports. */

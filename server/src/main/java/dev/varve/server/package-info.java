@@ -1,7 +1,7 @@
 /**
  * A server process: its options, its start and shutdown, and its certificates.
  *
- * <p>{@link dev.varve.server.VarveServer} starts and stops everything in order. {@code ClientPorts} assembles the ports
+ * <p>{@link dev.varve.server.VarveServer} starts and stops everything in order. {@code Node} assembles the ports
  * and the services behind them. {@code StartupChecks} checks addresses, and explains why a start has failed.
  */
 @NullMarked

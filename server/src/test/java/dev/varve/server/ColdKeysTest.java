@@ -54,7 +54,12 @@ class ColdKeysTest {
         store.put("key".getBytes(US_ASCII), VALUE.getBytes(US_ASCII));
         served = new StandaloneStore(store, "a", reads);
         ports = new Node(
-                options, environment, new ReadPool(reads, 100), VarveServer.scripts(options, environment), null);
+                options,
+                environment,
+                new ReadPool(reads, 100),
+                VarveServer.scripts(options, environment),
+                VarveServer.features(),
+                null);
         ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }
 

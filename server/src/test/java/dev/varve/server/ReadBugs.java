@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.server.net.Services;
 import dev.varve.service.routing.KeyValueService;
 import java.lang.reflect.Field;
 import java.util.Arrays;
@@ -28,11 +27,7 @@ final class ReadBugs {
     }
 
     static KeyValueService service(VarveServer server) {
-        try {
-            return ((Services) read(read(server, "ports"), "services")).keys();
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException(e);
-        }
+        return server.node().services().keys();
     }
 
     static Object read(Object owner, String name) throws ReflectiveOperationException {

@@ -56,7 +56,12 @@ class ReplacedStoreTest {
         opened.add(served);
         ReadPool pool = new ReadPool(reads, options.maxQueuedReads());
         Node ports = new Node(
-                options, Environment.system(), pool, VarveServer.scripts(options, Environment.system()), null);
+                options,
+                Environment.system(),
+                pool,
+                VarveServer.scripts(options, Environment.system()),
+                VarveServer.features(),
+                null);
         ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         return ports;
     }
@@ -202,8 +207,7 @@ class ReplacedStoreTest {
                 }
                 return false;
             });
-            Node ports =
-                    serve(ServerOptions.builder(data).http("127.0.0.1", 0).build(), served, reads);
+            Node ports = serve(ServerOptions.builder(data).http("127.0.0.1", 0).build(), served, reads);
             try (RawClient client = new RawClient(ports.http().address())) {
                 failing.set(true);
                 for (int i = 0; i < 2; i++) {

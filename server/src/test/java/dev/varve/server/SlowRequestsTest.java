@@ -60,7 +60,12 @@ class SlowRequestsTest {
         Environment environment = new Environment(gated.files(), nanos::get, gated.wallClock(), gated.random());
         served = new StandaloneStore(Store.open(directory, options.store(), environment), "a", reads);
         ports = new Node(
-                options, environment, new ReadPool(reads, 100), VarveServer.scripts(options, environment), null);
+                options,
+                environment,
+                new ReadPool(reads, 100),
+                VarveServer.scripts(options, environment),
+                VarveServer.features(),
+                null);
         ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }
 

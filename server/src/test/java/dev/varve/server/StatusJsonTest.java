@@ -58,6 +58,7 @@ class StatusJsonTest {
                 Environment.system(),
                 new ReadPool(reads, 10),
                 VarveServer.scripts(options, Environment.system()),
+                VarveServer.features(),
                 null);
         ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         client = new RawClient(ports.http().address());

@@ -17,6 +17,7 @@ import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.checks.Checks;
 import dev.varve.server.metrics.Totals;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
@@ -24,7 +25,6 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.backup.BackupService;
-import dev.varve.service.quotas.QuotaUse;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.Store;
@@ -44,6 +44,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.DoubleSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -88,6 +89,7 @@ public final class Findings {
     private final ServedStore served;
     private final ClusterAdmin admin;
     private final BackupService backups;
+    private final List<Checks> ofFeatures;
     private final ReadPool pool;
     private final DoubleSupplier failures;
     private final ServerOptions options;
@@ -109,12 +111,14 @@ public final class Findings {
     /**
      * Starts to measure fsyncs, and to answer the other nodes.
      *
+     * @param ofFeatures the checks that the features add, in the order of their findings
      * @param failures returns how many requests a second have failed in the last seconds
      */
     public Findings(
             ServedStore served,
             ClusterAdmin admin,
             BackupService backups,
+            List<Checks> ofFeatures,
             ReadPool pool,
             DoubleSupplier failures,
             ServerOptions options,
@@ -122,6 +126,7 @@ public final class Findings {
         this.served = served;
         this.admin = admin;
         this.backups = backups;
+        this.ofFeatures = ofFeatures;
         this.pool = pool;
         this.failures = failures;
         this.options = options;
@@ -174,8 +179,14 @@ public final class Findings {
         CompletableFuture<FindingsReport> result = new CompletableFuture<>();
         var _ = own().thenCompose(own -> allNodes
                         ? withOthers(caller, own)
-                        : CompletableFuture.completedFuture(
-                                merge(own, Questions.Answers.NONE, List.of(), backups.overview(), clock.instant())))
+                        : gather(checks -> checks.ofCluster(false))
+                                .thenApply(last -> merge(
+                                        own,
+                                        Questions.Answers.NONE,
+                                        List.of(),
+                                        backups.overview(),
+                                        last,
+                                        clock.instant())))
                 .whenComplete((report, failure) -> {
                     var _ = failure == null ? result.complete(report) : result.completeExceptionally(known(failure));
                 });
@@ -207,6 +218,7 @@ public final class Findings {
         Instant asked = clock.instant();
         CompletableFuture<List<Finding>> ofShards = checkShards(caller);
         CompletionStage<BackupOverview> progress = backups.overviewOfAll();
+        CompletableFuture<List<Finding>> last = gather(checks -> checks.ofCluster(true));
         return askOthers()
                 // A short pause of a node is no finding.
                 .thenCompose(first ->
@@ -214,7 +226,20 @@ public final class Findings {
                                 ? CompletableFuture.completedFuture(first)
                                 : askOthers())
                 .thenCompose(others -> ofShards.thenCombine(
-                        progress, (shards, overview) -> merge(own, others, shards, overview, asked)));
+                        progress.thenCombine(last, Map::entry),
+                        (shards, rest) -> merge(own, others, shards, rest.getKey(), rest.getValue(), asked)));
+    }
+
+    /** Runs one check of each feature at once, and joins their findings in the order of the features. */
+    private CompletableFuture<List<Finding>> gather(Function<Checks, CompletionStage<List<Finding>>> check) {
+        CompletableFuture<List<Finding>> all = CompletableFuture.completedFuture(List.of());
+        for (Checks checks : ofFeatures) {
+            all = all.thenCombine(
+                    check.apply(checks),
+                    (first, next) ->
+                            Stream.concat(first.stream(), next.stream()).toList());
+        }
+        return all;
     }
 
     /** Asks all nodes for their replicas and their load, if the cluster has shards. */
@@ -251,6 +276,7 @@ public final class Findings {
             Questions.Answers others,
             List<Finding> ofShards,
             BackupOverview progress,
+            List<Finding> last,
             Instant asked) {
         Instant now = clock.instant();
         ClusterStatus status = admin.status();
@@ -275,9 +301,7 @@ public final class Findings {
         found.addAll(BackupChecks.check(progress, now));
         found.addAll(BackupChecks.ofArchivers(
                 backups.oldArchivers(), served.replica().level()));
-        List<QuotaUse> quotas = admin.quotas().uses();
-        found.addAll(QuotaChecks.check(quotas, admin.quotas().trouble(), status.node()));
-        found.addAll(PrefixChecks.ofQuotas(quotas));
+        found.addAll(last);
         return new FindingsReport(
                 found.stream()
                         .distinct()

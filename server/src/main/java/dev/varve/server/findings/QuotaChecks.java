@@ -4,6 +4,7 @@ import static dev.varve.protocol.Finding.Severity.ERROR;
 import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import dev.varve.protocol.Finding;
+import dev.varve.protocol.PrefixMistakes;
 import dev.varve.service.quotas.QuotaUse;
 import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
@@ -12,7 +13,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Checks the use of the quotas. A finding names their ids, since a prefix is not for every reader. */
-final class QuotaChecks {
+public final class QuotaChecks {
 
     private static final String SPACE_REMEDY =
             "'varve quota list' shows the prefixes. Delete keys there, or raise the limit with 'varve quota set'.";
@@ -20,7 +21,7 @@ final class QuotaChecks {
     private QuotaChecks() {}
 
     /** @param trouble why the node cannot read the quotas, or null */
-    static List<Finding> check(List<QuotaUse> uses, @Nullable String trouble, String node) {
+    public static List<Finding> check(List<QuotaUse> uses, @Nullable String trouble, String node) {
         List<Finding> found = new ArrayList<>();
         if (trouble != null) {
             found.add(new Finding(
@@ -52,7 +53,44 @@ final class QuotaChecks {
                 QuotaUse::isOverdue,
                 "A part of the keys is not being counted, and the limit may not hold",
                 "Look for a shard without a leader, or for damage. The log of the leader names the cause.");
+        found.addAll(prefixes(uses));
         return found;
+    }
+
+    /** Finds {@link PrefixMistakes}. */
+    private static List<Finding> prefixes(List<QuotaUse> uses) {
+        List<Finding> found = new ArrayList<>();
+        List<Integer> cut =
+                ids(uses, use -> PrefixMistakes.endsInDatabaseNumber(use.quota().prefix()));
+        if (!cut.isEmpty()) {
+            found.add(new Finding(
+                    "quota-lacks-slash",
+                    WARNING,
+                    null,
+                    Words.numbered("Quota", cut) + Words.COVERS_FURTHER_DATABASES,
+                    "'varve quota list' shows the prefix. Remove the quota with 'varve quota remove', and set it again"
+                            + " with a slash after the number."));
+        }
+        List<Integer> idle = ids(
+                uses,
+                use -> use.isCounted()
+                        && use.keys() == 0
+                        && PrefixMistakes.hint(use.quota().prefix()) != null);
+        if (!idle.isEmpty()) {
+            found.add(new Finding(
+                    "quota-covers-nothing",
+                    WARNING,
+                    null,
+                    Words.numbered("Quota", idle) + ": No key has the prefix. A prefix is no pattern, and Redis"
+                            + " database 0 has none.",
+                    "'varve quota list' shows the prefix. Remove the quota with 'varve quota remove', and set it for"
+                            + " the first bytes of the keys."));
+        }
+        return found;
+    }
+
+    private static List<Integer> ids(List<QuotaUse> uses, Predicate<QuotaUse> test) {
+        return uses.stream().filter(test).map(use -> use.quota().id()).toList();
     }
 
     /** Returns the part of the limit that no eviction can free. */

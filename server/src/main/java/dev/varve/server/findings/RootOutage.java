@@ -5,7 +5,7 @@ import dev.varve.protocol.ClusterStatus.Member;
 import java.util.List;
 
 /** The remedy for a cluster, or its root, without a leader. The findings and {@code /readyz} share it. */
-final class RootOutage {
+public final class RootOutage {
 
     /** The root gets only learners once it has so many voters. */
     private static final int ROOT_VOTERS = 5;
@@ -16,7 +16,7 @@ final class RootOutage {
      * Returns whether too few voters work to elect a leader. A node that has never answered, or has an empty
      * disk, may be a missing voter. A node that knows no member cannot tell, since it is still joining.
      */
-    static boolean lacksMajority(ClusterStatus status) {
+    public static boolean lacksMajority(ClusterStatus status) {
         List<Member> voters = status.members().stream().filter(Member::voter).toList();
         long possible =
                 status.members().stream().filter(member -> !member.learner()).count();
@@ -36,7 +36,7 @@ final class RootOutage {
     }
 
     /** Names the nodes to start. Names the recovery only if the cluster {@link #lacksMajority}. */
-    static String remedy(ClusterStatus status) {
+    public static String remedy(ClusterStatus status) {
         List<String> silent = silent(status);
         String start =
                 silent.isEmpty() ? "Check the network between the --raft addresses of the nodes." : Words.start(silent);
@@ -45,7 +45,7 @@ final class RootOutage {
                 : "An election takes a few seconds, and needs most voters; 'varve cluster status' shows them. " + start;
     }
 
-    static String recovery(ClusterStatus status) {
+    public static String recovery(ClusterStatus status) {
         return "If most voters are lost for good, "
                 + (status.sharded()
                         ? "run 'varve shards recover --all' on the machine of a remaining node, with its admin secret;"
@@ -54,7 +54,7 @@ final class RootOutage {
     }
 
     /** Returns the nodes that do not answer. */
-    static List<String> silent(ClusterStatus status) {
+    public static List<String> silent(ClusterStatus status) {
         return status.members().stream()
                 .filter(member -> !member.reachable())
                 .map(Member::name)

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param query the names of its query parameters; null to ignore unknown ones, which only a read may do
  * @param parser parses the parameters
  */
-record Endpoint(
+public record Endpoint(
         String path,
         List<String> methods,
         Permission permission,
@@ -48,7 +48,7 @@ record Endpoint(
 
     /** Parses the parameters of a request, and returns the handler that acts on them. */
     @FunctionalInterface
-    interface Parser {
+    public interface Parser {
         /**
          * Parses the parameters.
          *
@@ -59,7 +59,7 @@ record Endpoint(
 
     /** Handles one request whose parameters are parsed. It must produce exactly one answer. */
     @FunctionalInterface
-    interface Handler {
+    public interface Handler {
         /**
          * Handles the request.
          *
@@ -68,7 +68,7 @@ record Endpoint(
         void handle(HttpConnection connection, Request request, byte[] body);
     }
 
-    Endpoint {
+    public Endpoint {
         methods = List.copyOf(methods);
         query = query == null ? null : List.copyOf(query);
     }
@@ -90,7 +90,7 @@ record Endpoint(
     }
 
     /** An endpoint for {@code GET} and {@code HEAD}, which reads something. */
-    static Endpoint read(String path, Permission permission, OperationKind kind, Parser parser) {
+    public static Endpoint read(String path, Permission permission, OperationKind kind, Parser parser) {
         return new Endpoint(
                 path,
                 List.of("GET", "HEAD"),
@@ -106,17 +106,17 @@ record Endpoint(
     }
 
     /** An endpoint for a task of an administrator. */
-    static Endpoint task(String path, String method, Parser parser) {
+    public static Endpoint task(String path, String method, Parser parser) {
         return task(path, method, BodyRule.EMPTY, parser);
     }
 
     /** Does the task of an administrator, which the body describes. */
-    static Endpoint task(String path, String method, BodyRule body, Parser parser) {
+    public static Endpoint task(String path, String method, BodyRule body, Parser parser) {
         return task(path, method, Permission.ADMIN, body, parser);
     }
 
     /** An endpoint for a task that writes no keys. */
-    static Endpoint task(String path, String method, Permission permission, BodyRule body, Parser parser) {
+    public static Endpoint task(String path, String method, Permission permission, BodyRule body, Parser parser) {
         return new Endpoint(
                 path,
                 List.of(method),
@@ -132,19 +132,19 @@ record Endpoint(
     }
 
     /** Returns a copy of this endpoint that also answers while the store is not open yet. */
-    Endpoint withoutStore() {
+    public Endpoint withoutStore() {
         return new Endpoint(
                 path, methods, permission, kind, body, order, false, needsLeader, evaluatesConditions, query, parser);
     }
 
     /** Returns a copy of this endpoint that administrators can also use while the cluster has no leader. */
-    Endpoint withoutLeader() {
+    public Endpoint withoutLeader() {
         return new Endpoint(
                 path, methods, permission, kind, body, order, needsStore, false, evaluatesConditions, query, parser);
     }
 
     /** Returns a copy of this endpoint that refuses all query parameters but these. */
-    Endpoint only(String... parameters) {
+    public Endpoint only(String... parameters) {
         return new Endpoint(
                 path,
                 methods,
@@ -160,7 +160,7 @@ record Endpoint(
     }
 
     /** Returns a copy of this endpoint whose parser and handler evaluate the {@link Conditions}. */
-    Endpoint conditional() {
+    public Endpoint conditional() {
         return new Endpoint(path, methods, permission, kind, body, order, needsStore, needsLeader, true, query, parser);
     }
 

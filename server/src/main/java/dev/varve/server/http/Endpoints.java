@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The table of all routes of the HTTP port. A new route is one entry in a list of endpoints, with its handler. */
-final class Endpoints {
+/** The table of all routes of the HTTP port: those of the core, and those that the features add. Immutable. */
+public final class Endpoints {
 
     /**
      * The method that returns the allowed methods of a path. Every path supports it, and load balancers use it as a
@@ -21,29 +21,11 @@ final class Endpoints {
     /** The target for the server as a whole, which supports only {@code OPTIONS}. */
     private static final String SERVER = "*";
 
-    private static final List<Endpoint> ALL = Stream.of(
-                    OriginalContract.ENDPOINTS,
-                    KeyEndpoints.ENDPOINTS,
-                    KeysEndpoints.ENDPOINTS,
-                    BatchEndpoint.ENDPOINTS,
-                    WatchHandler.ENDPOINTS,
-                    ClusterEndpoints.ENDPOINTS,
-                    ShardEndpoints.ENDPOINTS,
-                    QuotaEndpoints.ENDPOINTS,
-                    InsightEndpoints.ENDPOINTS,
-                    EventEndpoints.ENDPOINTS,
-                    UserEndpoints.ENDPOINTS,
-                    BackupEndpoints.ENDPOINTS,
-                    ServerEndpoints.ENDPOINTS)
-            .flatMap(List::stream)
-            .toList();
-
-    private static final Map<String, Resource> RESOURCES = resources();
+    private final List<Endpoint> all;
+    private final Map<String, Resource> resources;
 
     /** The resources whose path has a variable part. */
-    private static final List<Resource> VARIABLE_RESOURCES = RESOURCES.values().stream()
-            .filter(resource -> resource.path().contains(Routes.ID))
-            .toList();
+    private final List<Resource> variableResources;
 
     /** The files of the console. They are not part of the API, so the table does not list them. */
     private static final Resource CONSOLE = resource(ConsoleEndpoints.FILES.path(), List.of(ConsoleEndpoints.FILES));
@@ -83,16 +65,38 @@ final class Endpoints {
         }
     }
 
-    private Endpoints() {}
+    public Endpoints(List<Endpoint> ofFeatures) {
+        all = Stream.of(
+                        OriginalContract.ENDPOINTS,
+                        KeyEndpoints.ENDPOINTS,
+                        KeysEndpoints.ENDPOINTS,
+                        BatchEndpoint.ENDPOINTS,
+                        WatchHandler.ENDPOINTS,
+                        ClusterEndpoints.ENDPOINTS,
+                        ShardEndpoints.ENDPOINTS,
+                        InsightEndpoints.ENDPOINTS,
+                        EventEndpoints.ENDPOINTS,
+                        UserEndpoints.ENDPOINTS,
+                        BackupEndpoints.ENDPOINTS,
+                        ofFeatures,
+                        ServerEndpoints.ENDPOINTS)
+                .flatMap(List::stream)
+                .toList();
+        resources = resources(all);
+        variableResources = resources.values().stream()
+                .filter(resource -> resource.path().contains(Routes.ID))
+                .toList();
+    }
 
     /** Returns the endpoints of a path, or null if there are none. */
-    static @Nullable Resource at(String method, String path) {
+    @Nullable
+    Resource at(String method, String path) {
         if (path.equals(SERVER) && !method.equals(OPTIONS)) {
             return null;
         }
-        Resource resource = RESOURCES.get(path);
+        Resource resource = resources.get(path);
         if (resource == null) {
-            for (Resource each : VARIABLE_RESOURCES) {
+            for (Resource each : variableResources) {
                 if (each.variables(path) != null) {
                     return each;
                 }
@@ -103,7 +107,7 @@ final class Endpoints {
     }
 
     /** Returns the advice for a path that has no endpoints. */
-    static String remedy(String path) {
+    String remedy(String path) {
         String routes = "The routes are " + paths() + ".";
         return Stream.of(Routes.KEY, Routes.KEYS, Routes.READ, Routes.PUT, Routes.DELETE)
                 .filter(route -> path.startsWith(route + "/"))
@@ -114,8 +118,8 @@ final class Endpoints {
     }
 
     /** Lists all paths, for the message to a client that used an unknown one. */
-    static String paths() {
-        List<String> paths = RESOURCES.keySet().stream()
+    String paths() {
+        List<String> paths = resources.keySet().stream()
                 .filter(path -> path.length() > 1)
                 .map(path -> path.replace(Routes.ID, "ID"))
                 .toList();
@@ -123,13 +127,13 @@ final class Endpoints {
     }
 
     /** Returns all entries of the table. */
-    static List<Endpoint> all() {
-        return ALL;
+    public List<Endpoint> all() {
+        return all;
     }
 
-    private static Map<String, Resource> resources() {
+    private static Map<String, Resource> resources(List<Endpoint> all) {
         Map<String, List<Endpoint>> byPath = new LinkedHashMap<>();
-        ALL.forEach(each ->
+        all.forEach(each ->
                 byPath.computeIfAbsent(each.path(), path -> new ArrayList<>()).add(each));
         Map<String, Resource> resources = new LinkedHashMap<>();
         byPath.forEach((path, endpoints) -> resources.put(path, resource(path, endpoints)));

@@ -50,6 +50,7 @@ public final class HttpListener {
             EventLoops loops,
             InetSocketAddress address,
             PortSecurity security,
+            Endpoints routes,
             SizeLimits limits,
             ServerOptions options,
             ReadPool reads,
@@ -57,7 +58,12 @@ public final class HttpListener {
         this.options = options;
         listened = address;
         server = new ServerContext(
-                limits, reads, loops.network(), security, options.insight().console());
+                routes,
+                limits,
+                reads,
+                loops.network(),
+                security,
+                options.insight().console());
         for (EventLoopContext loop : loops.all()) {
             HeadWriter writer = new HeadWriter();
             writer.setTime(wallClock.millis());

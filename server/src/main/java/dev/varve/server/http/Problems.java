@@ -15,10 +15,6 @@ final class Problems {
             "See the current state in /v1/cluster. It is safe to request the change again.";
     private static final String SEE_USERS =
             "See the current state in /v1/users. It is safe to request the change again.";
-    private static final String SEE_SHARDS = "See the jobs in /v1/shards before you repeat the request.";
-    private static final String SEE_QUOTAS =
-            "See the current state in /v1/quotas. It is safe to request the change again.";
-
     private static final String BEFORE_REMEDY = "; nothing was changed. ";
     private static final String SEE_LOG = "See the log of the server.";
 
@@ -63,35 +59,24 @@ final class Problems {
                 : of(failure);
     }
 
-    /** The deadline passed while the shards were being changed. */
-    static Problem shardChangeUnknown() {
+    /**
+     * The deadline passed while a setting of the cluster was being changed.
+     *
+     * @param remedy says how to learn the outcome
+     */
+    public static Problem changeUnknown(String remedy) {
         return new Problem(
                 ErrorCode.OUTCOME_UNKNOWN,
                 "The deadline of the request passed before the change was confirmed.",
-                SEE_SHARDS);
+                remedy);
     }
 
-    /** The failure of a change of the shards. The usual remedies concern keys, so a refusal brings its own. */
-    static Problem ofShardChange(ServiceException failure) {
-        return withOwnRemedy(failure, SEE_SHARDS);
-    }
-
-    /** The deadline passed while a quota was being changed. */
-    static Problem quotaUnknown() {
-        return new Problem(
-                ErrorCode.OUTCOME_UNKNOWN,
-                "The deadline of the request passed before the change was confirmed.",
-                SEE_QUOTAS);
-    }
-
-    /** The failure of a change of a quota. */
-    static Problem ofQuotaChange(ServiceException failure) {
-        boolean mayPass = failure.kind() == ServiceException.Kind.UNSUPPORTED_VERSION
-                || failure.kind() == ServiceException.Kind.BLOCKED;
-        return mayPass ? of(failure) : withOwnRemedy(failure, SEE_QUOTAS);
-    }
-
-    private static Problem withOwnRemedy(ServiceException failure, String ifUnknown) {
+    /**
+     * The failure of such a change. The usual remedies concern keys, so a refusal brings its own.
+     *
+     * @param ifUnknown the remedy if the outcome is unknown
+     */
+    public static Problem ofChange(ServiceException failure, String ifUnknown) {
         ErrorCode code = switch (failure.kind()) {
             case OUTCOME_UNKNOWN -> ErrorCode.OUTCOME_UNKNOWN;
             case INVALID_ARGUMENT, BLOCKED, UNSUPPORTED_VERSION -> ErrorCode.INVALID_ARGUMENT;

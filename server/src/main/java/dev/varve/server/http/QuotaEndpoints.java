@@ -10,6 +10,7 @@ import static dev.varve.protocol.QueryParameters.WHEN_FULL;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.PrefixMistakes;
+import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.Routes;
@@ -22,25 +23,37 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The routes of {@code varve quota}. */
-final class QuotaEndpoints {
+public final class QuotaEndpoints {
 
-    static final List<Endpoint> ENDPOINTS = List.of(
-            Endpoint.read(Routes.QUOTAS, Permission.MONITOR, OperationKind.OTHER, parameters -> QuotaEndpoints::list)
-                    .only(TIMEOUT),
-            Endpoint.task(Routes.QUOTAS, "PUT", QuotaEndpoints::set)
-                    .only(PREFIX, PREFIX64, ALL, MAX_BYTES, WHEN_FULL, TIMEOUT),
-            Endpoint.task(Routes.QUOTAS, "DELETE", QuotaEndpoints::remove).only(PREFIX, PREFIX64, ALL, TIMEOUT));
+    private static final String SEE_QUOTAS =
+            "See the current state in /v1/quotas. It is safe to request the change again.";
 
     /** The memory for a quota in a list: its records, and a few copies of its JSON. */
     private static final long QUOTA_BYTES = 3 << 10;
 
-    private QuotaEndpoints() {}
+    private final Supplier<QuotaAdmin> admin;
 
-    private static void list(HttpConnection connection, Request request, byte[] body) {
-        QuotaAdmin quotas = connection.server().admin().quotas();
+    /** @param admin is called for each request, when the store is open */
+    public QuotaEndpoints(Supplier<QuotaAdmin> admin) {
+        this.admin = admin;
+    }
+
+    /** Returns the entries for the table of routes. */
+    public List<Endpoint> all() {
+        return List.of(
+                Endpoint.read(Routes.QUOTAS, Permission.MONITOR, OperationKind.OTHER, parameters -> this::list)
+                        .only(TIMEOUT),
+                Endpoint.task(Routes.QUOTAS, "PUT", this::set)
+                        .only(PREFIX, PREFIX64, ALL, MAX_BYTES, WHEN_FULL, TIMEOUT),
+                Endpoint.task(Routes.QUOTAS, "DELETE", this::remove).only(PREFIX, PREFIX64, ALL, TIMEOUT));
+    }
+
+    private void list(HttpConnection connection, Request request, byte[] body) {
+        QuotaAdmin quotas = admin.get();
         ReportAnswer.send(
                 connection,
                 request,
@@ -49,15 +62,12 @@ final class QuotaEndpoints {
                         AnswerWriter.utf8(quotas.list(request.caller()).toJson())));
     }
 
-    private static Endpoint.Handler set(Parameters parameters) {
+    private Endpoint.Handler set(Parameters parameters) {
         byte[] prefix = prefix(parameters);
         PrefixMistakes.requireSafe(prefix);
         long maxBytes = ParameterText.count(MAX_BYTES, parameters.text(MAX_BYTES));
         String whenFull = whenFull(parameters);
-        return (connection, request, body) -> connection
-                .server()
-                .admin()
-                .quotas()
+        return (connection, request, body) -> admin.get()
                 .set(
                         request.caller(),
                         prefix,
@@ -79,13 +89,10 @@ final class QuotaEndpoints {
         return named;
     }
 
-    private static Endpoint.Handler remove(Parameters parameters) {
+    private Endpoint.Handler remove(Parameters parameters) {
         byte[] prefix = prefix(parameters);
-        return (connection, request, body) -> connection
-                .server()
-                .admin()
-                .quotas()
-                .remove(request.caller(), prefix, request.deadlineNanos(), answer(connection, request));
+        return (connection, request, body) ->
+                admin.get().remove(request.caller(), prefix, request.deadlineNanos(), answer(connection, request));
     }
 
     /** A prefix that a script has left empty by mistake must not turn the whole store into a cache. */
@@ -101,13 +108,19 @@ final class QuotaEndpoints {
     }
 
     private static Consumer<@Nullable ServiceException> answer(HttpConnection connection, Request request) {
-        Executor suspended = connection.suspend(Problems.quotaUnknown());
+        Executor suspended = connection.suspend(Problems.changeUnknown(SEE_QUOTAS));
         return failure -> suspended.execute(() -> {
             if (failure == null) {
                 connection.noContent(request);
             } else {
-                connection.fail(request, Problems.ofQuotaChange(failure));
+                connection.fail(request, problem(failure));
             }
         });
+    }
+
+    private static Problem problem(ServiceException failure) {
+        boolean mayPass = failure.kind() == ServiceException.Kind.UNSUPPORTED_VERSION
+                || failure.kind() == ServiceException.Kind.BLOCKED;
+        return mayPass ? Problems.of(failure) : Problems.ofChange(failure, SEE_QUOTAS);
     }
 }

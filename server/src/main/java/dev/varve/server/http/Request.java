@@ -61,13 +61,14 @@ record Request(
      * @throws dev.varve.service.ServiceException if its secret is not valid, or its sender lacks a right
      */
     static Request of(
+            Endpoints routes,
             RequestHead head,
             long nowNanos,
             long timeoutNanosDefault,
             SizeLimits limits,
             Consistency reads,
             Authentication authentication) {
-        Endpoints.Resource resource = Endpoints.at(head.method(), head.path());
+        Endpoints.Resource resource = routes.at(head.method(), head.path());
         Caller sender = isOpen(head, resource)
                 ? authentication.callerIfValid(head.authorization())
                 : authentication.caller(head.authorization(), nowNanos);
@@ -75,7 +76,7 @@ record Request(
             throw new ProblemException(
                     ErrorCode.NO_SUCH_ROUTE,
                     "There is no route \"" + shown(head.path()) + "\".",
-                    Endpoints.remedy(head.path()));
+                    routes.remedy(head.path()));
         }
         if (head.method().equals(Endpoints.OPTIONS)) {
             return new Request(
@@ -148,8 +149,9 @@ record Request(
      * Creates the placeholder for a refused request. The connection stays open after it only if {@code keepAlive} is
      * true.
      */
-    static Request refused(@Nullable RequestHead head, long nowNanos, boolean keepAlive, @Nullable Caller sender) {
-        Endpoints.Resource resource = head == null ? null : Endpoints.at(head.method(), head.path());
+    static Request refused(
+            Endpoints routes, @Nullable RequestHead head, long nowNanos, boolean keepAlive, @Nullable Caller sender) {
+        Endpoints.Resource resource = head == null ? null : routes.at(head.method(), head.path());
         return new Request(
                 head == null || resource == null ? null : resource.refusing(head.method()),
                 null,

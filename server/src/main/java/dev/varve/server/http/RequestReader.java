@@ -225,6 +225,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         try {
             checkHost(decoded.headers().get(HttpHeaderNames.HOST));
             understood = Request.of(
+                    server.routes(),
                     head,
                     now,
                     connection.requestNanos(),
@@ -251,7 +252,11 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
 
     private Request refused(RequestHead head, long now) {
         return Request.refused(
-                head, now, head.keepAlive(), connection.authentication().last());
+                connection.server().routes(),
+                head,
+                now,
+                head.keepAlive(),
+                connection.authentication().last());
     }
 
     // ---- Bodies ----
@@ -475,7 +480,8 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     protected void refuse(Problem problem) {
         Request refused = request != null
                 ? request
-                : Request.refused(null, connection.loop().now(), false, null);
+                : Request.refused(
+                        connection.server().routes(), null, connection.loop().now(), false, null);
         skipBody();
         connection.answer(refused, problem);
     }

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /** The state that all HTTP connections share. Thread-safe. */
 final class ServerContext extends PortContext {
 
+    private final Endpoints routes;
     private final ReadPool readPool;
     private final NetworkContext network;
     private final boolean console;
@@ -31,11 +32,21 @@ final class ServerContext extends PortContext {
     private volatile @Nullable String respAddress;
 
     ServerContext(
-            SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security, boolean console) {
+            Endpoints routes,
+            SizeLimits limits,
+            ReadPool readPool,
+            NetworkContext network,
+            PortSecurity security,
+            boolean console) {
         super(limits, security);
+        this.routes = routes;
         this.readPool = readPool;
         this.network = network;
         this.console = console;
+    }
+
+    Endpoints routes() {
+        return routes;
     }
 
     /** Returns whether the console is served. */

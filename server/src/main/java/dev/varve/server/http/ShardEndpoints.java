@@ -65,6 +65,8 @@ final class ShardEndpoints {
             Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
                     .only(PREFIX, PREFIX64, TIMEOUT));
 
+    private static final String SEE_SHARDS = "See the jobs in /v1/shards before you repeat the request.";
+
     private static final int REPLICAS_DEFAULT = 3;
 
     /** The memory for a list: its jobs, the reports on each shard, and each kept prefix. */
@@ -211,12 +213,12 @@ final class ShardEndpoints {
 
     private static <T> void await(
             HttpConnection connection, Request request, CompletableFuture<T> change, Consumer<T> answer) {
-        Executor suspended = connection.suspend(Problems.shardChangeUnknown());
+        Executor suspended = connection.suspend(Problems.changeUnknown(SEE_SHARDS));
         var _ = change.whenComplete((result, failure) -> suspended.execute(() -> {
             if (failure == null) {
                 answer.accept(result);
             } else {
-                connection.fail(request, Problems.ofShardChange(ServiceException.ofRead(failure)));
+                connection.fail(request, Problems.ofChange(ServiceException.ofRead(failure), SEE_SHARDS));
             }
         }));
     }

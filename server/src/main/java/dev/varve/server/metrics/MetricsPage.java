@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +37,7 @@ public final class MetricsPage {
     private final List<LoopMetrics> loops;
     private final List<Gauge> gauges;
     private final Supplier<TopLoad> load;
+    private final List<Supplier<List<MetricSnapshot>>> ofFeatures = new CopyOnWriteArrayList<>();
     private final ExpositionFormats formats = ExpositionFormats.init();
 
     @GuardedBy("this")
@@ -71,6 +73,11 @@ public final class MetricsPage {
         this.load = load;
     }
 
+    /** Adds the metrics of a feature. The source is called for each request, on a thread that may block. */
+    public void add(Supplier<List<MetricSnapshot>> source) {
+        ofFeatures.add(source);
+    }
+
     /** Collects and renders the metrics, in the format that the {@code Accept} header requests. */
     public Text text(@Nullable String accept) {
         ExpositionFormatWriter writer = writer(accept);
@@ -97,7 +104,7 @@ public final class MetricsPage {
         metrics.addAll(ofReplicas());
         metrics.addAll(SecretMetrics.collect(served.users().known()));
         metrics.addAll(BackupMetrics.collect(backups.overview()));
-        metrics.addAll(QuotaMetrics.collect(admin.quotas()));
+        ofFeatures.forEach(source -> metrics.addAll(source.get()));
         metrics.addAll(Snapshots.gauges(gauges));
         metrics.add(Snapshots.labelled(
                 "varve_build_info",

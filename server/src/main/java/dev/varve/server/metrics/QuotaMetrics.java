@@ -13,11 +13,11 @@ import java.util.List;
 import java.util.function.ToLongFunction;
 
 /** The metrics of the quotas, if there are any. A label has the id of a quota, since its prefix is not for everyone. */
-final class QuotaMetrics {
+public final class QuotaMetrics {
 
     private QuotaMetrics() {}
 
-    static List<MetricSnapshot> collect(QuotaAdmin quotas) {
+    public static List<MetricSnapshot> collect(QuotaAdmin quotas) {
         List<QuotaUse> uses = quotas.uses();
         if (uses.isEmpty()) {
             return List.of();

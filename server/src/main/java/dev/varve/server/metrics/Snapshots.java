@@ -15,15 +15,15 @@ import java.util.Map;
 import java.util.function.ToLongFunction;
 
 /** Creates metric snapshots from numbers that are counted elsewhere. */
-final class Snapshots {
+public final class Snapshots {
 
     private Snapshots() {}
 
-    static MetricSnapshot gauge(String name, String help, double value) {
+    public static MetricSnapshot gauge(String name, String help, double value) {
         return gauge(name, help, value, Labels.EMPTY);
     }
 
-    static MetricSnapshot gauge(String name, String help, double value, Labels labels) {
+    public static MetricSnapshot gauge(String name, String help, double value, Labels labels) {
         return GaugeSnapshot.builder()
                 .name(name)
                 .help(help)
@@ -32,7 +32,7 @@ final class Snapshots {
     }
 
     /** One metric for each name: gauges of the same name differ in their labels. */
-    static List<MetricSnapshot> gauges(List<Gauge> gauges) {
+    public static List<MetricSnapshot> gauges(List<Gauge> gauges) {
         Map<String, GaugeSnapshot.Builder> byName = new LinkedHashMap<>();
         for (Gauge gauge : gauges) {
             byName.computeIfAbsent(
@@ -50,21 +50,21 @@ final class Snapshots {
         return gauge(name, help, 1, Labels.of(label, text));
     }
 
-    static MetricSnapshot gauge(String name, String help, long value) {
+    public static MetricSnapshot gauge(String name, String help, long value) {
         return gauge(name, help, (double) value);
     }
 
-    static MetricSnapshot counter(String name, String help, long value) {
+    public static MetricSnapshot counter(String name, String help, long value) {
         return counter(name, help, (double) value);
     }
 
     /** Creates a counter that sums the replicas of this node. */
-    static <T> MetricSnapshot counter(String name, String help, ReplicaSums<T> sums, ToLongFunction<T> value) {
+    public static <T> MetricSnapshot counter(String name, String help, ReplicaSums<T> sums, ToLongFunction<T> value) {
         return counter(name, help, sums.count(name, value));
     }
 
     /** Creates a counter. The name must not end in {@code _total}, which is added. */
-    static MetricSnapshot counter(String name, String help, double value) {
+    public static MetricSnapshot counter(String name, String help, double value) {
         return CounterSnapshot.builder()
                 .name(name)
                 .help(help)
@@ -72,7 +72,7 @@ final class Snapshots {
                 .build();
     }
 
-    static CounterDataPointSnapshot counterPoint(double value, Labels labels) {
+    public static CounterDataPointSnapshot counterPoint(double value, Labels labels) {
         return new CounterDataPointSnapshot(value, labels, null, 0);
     }
 

@@ -12,8 +12,13 @@ import dev.varve.service.journal.Journal;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
+import java.util.concurrent.atomic.AtomicLong;
 
-/** The services of an open store, which all ports share. */
+/**
+ * The services of an open store, which all ports share.
+ *
+ * @param evictedKeys counts the keys that this node has evicted since its start
+ */
 public record Services(
         KeyValueService keys,
         Watches watches,
@@ -26,11 +31,11 @@ public record Services(
         AuditLog audit,
         MetricsPage metrics,
         Insight insight,
-        Findings findings) {
+        Findings findings,
+        AtomicLong evictedKeys) {
 
     /** Ends the services that have threads or files. Called when all connections are closed. */
     public void close() {
-        admin.quotas().close();
         watches.close();
         waits.close();
         journal.close();

@@ -292,7 +292,7 @@ final class RespServer extends PortContext {
         return new Counts(
                 connections.get(),
                 keys().expiredKeys(),
-                services().admin().quotas().evictedKeys());
+                services().evictedKeys().get());
     }
 
     String version() {

@@ -3,6 +3,7 @@ package dev.varve.server.http;
 import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.server.AllRoutes;
 import dev.varve.service.Permission;
 import java.util.Map;
 import java.util.Objects;
@@ -14,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class EndpointsTest {
 
     private static Endpoints.Resource at(String path) {
-        return Objects.requireNonNull(Endpoints.at("GET", path), path);
+        return Objects.requireNonNull(AllRoutes.TABLE.at("GET", path), path);
     }
 
     @Test
@@ -27,7 +28,7 @@ class EndpointsTest {
     @ParameterizedTest
     @ValueSource(strings = {"/v1/cluster/members/promote", "/v1/cluster/members/n2", "/read/", "/readx", "", "*"})
     void otherPathsHaveNoEndpoint(String path) {
-        assertThat(Endpoints.at("GET", path)).isNull();
+        assertThat(AllRoutes.TABLE.at("GET", path)).isNull();
     }
 
     @Test
@@ -40,7 +41,7 @@ class EndpointsTest {
 
     @Test
     void aClientThatAsksForAnotherPathIsToldAll() {
-        assertThat(Endpoints.paths())
+        assertThat(AllRoutes.TABLE.paths())
                 .startsWith("/put, /read, /range, /batchput, /delete, /v1/key, ")
                 .contains(", /v1/cluster/members/ID/promote, ")
                 .endsWith("/livez, /readyz and /metrics");
@@ -50,7 +51,7 @@ class EndpointsTest {
     @Test
     void everyRouteHasTheRightThatTheDocumentationSays() {
         Map<String, Permission> rights = new TreeMap<>();
-        for (Endpoint endpoint : Endpoints.all()) {
+        for (Endpoint endpoint : AllRoutes.TABLE.all()) {
             endpoint.methods().forEach(method -> rights.put(method + " " + endpoint.path(), endpoint.permission()));
         }
         assertThat(rights)

@@ -3,6 +3,7 @@ package dev.varve.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.ErrorCode;
+import dev.varve.server.AllRoutes;
 import dev.varve.service.Permission;
 import java.io.IOException;
 import java.io.InputStream;
@@ -86,7 +87,7 @@ class OpenApiTest {
     /** The routes of the table, by method and path, without {@code HEAD}. */
     private static Map<String, Endpoint> routes() {
         Map<String, Endpoint> routes = new TreeMap<>();
-        for (Endpoint endpoint : Endpoints.all()) {
+        for (Endpoint endpoint : AllRoutes.TABLE.all()) {
             endpoint.methods().stream()
                     .filter(method -> !method.equals("HEAD"))
                     .forEach(method -> routes.put(method + " " + endpoint.path(), endpoint));

@@ -8,6 +8,7 @@ import dev.varve.protocol.Problem;
 import dev.varve.service.ServiceException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -55,7 +56,7 @@ class ProblemsTest {
     @EnumSource
     void eachErrorCanBeAnswered(ErrorCode code) {
         AnswerWriter answers = new AnswerWriter(new HeadWriter());
-        Request request = Request.refused(null, 0, true, null);
+        Request request = Request.refused(new Endpoints(List.of()), null, 0, true, null);
         ByteBuf answer = answers.problem(
                 UnpooledByteBufAllocator.DEFAULT, request, false, new Problem(code, "Something is wrong.", "Wait."), 0);
         assertThat(answer.toString(US_ASCII)).startsWith("HTTP/1.1 " + code.status() + " ");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.Routes;
+import dev.varve.server.AllRoutes;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.InputStream;
@@ -76,7 +77,7 @@ class RouteHeadersTest {
     }
 
     private static Stream<String> routes() {
-        return Endpoints.all().stream()
+        return AllRoutes.TABLE.all().stream()
                 .flatMap(endpoint -> endpoint.methods().stream().map(method -> method + " " + endpoint.path()));
     }
 

@@ -3,6 +3,7 @@ package dev.varve.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.Routes;
+import dev.varve.server.AllRoutes;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.net.URI;
@@ -60,7 +61,7 @@ class RouteParametersTest {
     }
 
     static Stream<Named<Endpoint>> changes() {
-        return Endpoints.all().stream()
+        return AllRoutes.TABLE.all().stream()
                 .filter(endpoint -> !endpoint.methods().contains("GET"))
                 .map(endpoint -> Named.of(route(endpoint), endpoint));
     }

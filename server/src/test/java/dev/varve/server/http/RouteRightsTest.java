@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.server.AllRoutes;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.service.Permission;
@@ -105,7 +106,7 @@ class RouteRightsTest {
             send(server, "PUT", "/v1/users/anonymous", admin, "{\"rights\":[]}")
                     .body()
                     .close();
-            for (Endpoint endpoint : Endpoints.all()) {
+            for (Endpoint endpoint : AllRoutes.TABLE.all()) {
                 for (String method : endpoint.methods()) {
                     String line = method + " " + endpoint.path();
                     String target = endpoint.path().replace("{id}", "someone") + QUERIES.getOrDefault(line, "");

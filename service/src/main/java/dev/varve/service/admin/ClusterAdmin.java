@@ -35,7 +35,6 @@ public final class ClusterAdmin {
     private final Questions questions;
     private final LibraryAdmin libraries;
     private final KeyEventsAdmin keyEvents;
-    private final QuotaAdmin quotas;
     private final ShardControl control;
     private final ShardComparisons comparisons;
 
@@ -45,7 +44,6 @@ public final class ClusterAdmin {
         this.questions = new Questions(served);
         this.libraries = new LibraryAdmin(served, audit);
         this.keyEvents = new KeyEventsAdmin(served, audit);
-        this.quotas = new QuotaAdmin(served, audit, questions);
         this.control = new ShardControl(Shards.of(served), audit);
         this.comparisons = new ShardComparisons(served);
     }
@@ -94,11 +92,6 @@ public final class ClusterAdmin {
     /** The setting for keyspace events. */
     public KeyEventsAdmin keyEvents() {
         return keyEvents;
-    }
-
-    /** The limits for the space of prefixes. */
-    public QuotaAdmin quotas() {
-        return quotas;
     }
 
     /** The libraries of Redis functions. */

@@ -3,7 +3,6 @@ package dev.varve.service.admin;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaChange;
-import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.quotas.Quotas;
 import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.users.UserChange;
@@ -12,76 +11,27 @@ import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.ShownKey;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.quotas.QuotaKeeper;
 import dev.varve.service.quotas.QuotaUse;
-import dev.varve.storage.io.Environment;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Shows and changes the quotas, and owns this node's {@link QuotaKeeper}. Only {@link #close} blocks. Thread-safe. */
 public final class QuotaAdmin {
 
-    /** The time between calls of {@link #look}. */
-    public static final long LOOK_MILLIS = 1000;
-
     private final ServedStore served;
     private final AuditLog audit;
-    private final Questions questions;
+    private final QuotaKeeper keeper;
 
-    /** Null until {@link #start}. */
-    private volatile @Nullable QuotaKeeper keeper;
-
-    QuotaAdmin(ServedStore served, AuditLog audit, Questions questions) {
+    public QuotaAdmin(ServedStore served, AuditLog audit, QuotaKeeper keeper) {
         this.served = served;
         this.audit = audit;
-        this.questions = questions;
-    }
-
-    /**
-     * Starts to enforce the quotas. Called once, before any other method.
-     *
-     * @param readers receives the meters in which reads are to be noted
-     */
-    @SuppressWarnings("exports") // The environment is exported only to some modules.
-    public void start(Environment environment, Consumer<QuotaMeters> readers) {
-        ShardHost host = served.shards();
-        QuotaKeeper started = new QuotaKeeper(served, host == null ? null : peers(host), environment, readers);
-        keeper = started;
-        questions.answer(Questions.Topic.QUOTAS, asked -> CompletableFuture.completedFuture(started.answer(asked)));
-        started.look();
-    }
-
-    private QuotaKeeper.Peers peers(ShardHost host) {
-        return new QuotaKeeper.Peers() {
-            @Override
-            public String node() {
-                return host.node();
-            }
-
-            @Override
-            public CompletionStage<Map<String, byte[]>> ask(byte[] question) {
-                return questions.askOthers(Questions.Topic.QUOTAS, question);
-            }
-        };
-    }
-
-    private QuotaKeeper keeper() {
-        return Objects.requireNonNull(keeper, "the quotas are not enforced yet");
-    }
-
-    /** See {@link QuotaKeeper#look}. */
-    public void look() {
-        keeper().look();
+        this.keeper = keeper;
     }
 
     // ---- Status ----
@@ -95,14 +45,9 @@ public final class QuotaAdmin {
         return known().all().size();
     }
 
-    /** Returns how many keys this node has evicted since its start. */
-    public long evictedKeys() {
-        return keeper().evictedKeys();
-    }
-
     /** Returns the memory in which this node notes reads. */
     public long readsBytes() {
-        return keeper().readsBytes();
+        return keeper.readsBytes();
     }
 
     /** Returns why this node cannot read the quotas, or null. */
@@ -112,7 +57,7 @@ public final class QuotaAdmin {
 
     /** Returns the quotas for metrics and checks, which must not show the prefixes. */
     public List<QuotaUse> uses() {
-        return known().all().stream().map(keeper()::use).toList();
+        return known().all().stream().map(keeper::use).toList();
     }
 
     /** Returns the quotas as this node knows them. A caller sees only the prefixes that it may read. */
@@ -211,6 +156,6 @@ public final class QuotaAdmin {
 
     /** Ends the keeper. Must be called before the store is closed. */
     public void close() {
-        keeper().close();
+        keeper.close();
     }
 }

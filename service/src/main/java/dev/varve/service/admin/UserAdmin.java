@@ -262,7 +262,7 @@ public final class UserAdmin {
         });
     }
 
-    static @Nullable ServiceException failure(UserOutcome outcome) {
+    public static @Nullable ServiceException failure(UserOutcome outcome) {
         StoreException failure = outcome.failure();
         Refusal refusal = outcome.refusal();
         if (failure != null) {

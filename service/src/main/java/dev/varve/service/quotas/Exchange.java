@@ -4,6 +4,7 @@ import dev.varve.commands.quotas.LastReads;
 import dev.varve.commands.quotas.QuotaMeter;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.service.admin.Questions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -30,14 +31,16 @@ final class Exchange {
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final QuotaKeeper keeper;
-    private final QuotaKeeper.@Nullable Peers peers;
+    private final String ownName;
+    private final @Nullable Questions peers;
     private CompletableFuture<?> running = CompletableFuture.completedFuture(true);
     private long startedNanos;
     private long regularNanos;
 
     /** @param peers null on a single server */
-    Exchange(QuotaKeeper keeper, QuotaKeeper.@Nullable Peers peers) {
+    Exchange(QuotaKeeper keeper, String ownName, @Nullable Questions peers) {
         this.keeper = keeper;
+        this.ownName = ownName;
         this.peers = peers;
         this.startedNanos = keeper.nanos() - REGULAR_NANOS;
         this.regularNanos = startedNanos;
@@ -60,9 +63,9 @@ final class Exchange {
         startedNanos = nowNanos;
         regularNanos = isRegular ? nowNanos : regularNanos;
         List<Report> sent = due.stream().map(Ledger::beginExchange).toList();
-        byte[] question = Report.writeAll(new BodyWriter(256).u8(REPORTS).text(peers.node()), sent)
+        byte[] question = Report.writeAll(new BodyWriter(256).u8(REPORTS).text(ownName), sent)
                 .bytes();
-        running = keeper.waking(peers.ask(question)
+        running = keeper.waking(peers.askOthers(Questions.Topic.QUOTAS, question)
                 .thenAccept(answers -> {
                     answers.forEach((node, answer) -> merge(node, new BodyReader(answer)));
                     for (int i = 0; i < due.size(); i++) {
@@ -97,8 +100,10 @@ final class Exchange {
             return CompletableFuture.completedFuture(ownReads(meter, hashes));
         }
         BodyWriter question = new BodyWriter(Long.BYTES * hashes.length + 64).u8(READS);
-        return peers.ask(Report.writeNumbers(question.shortBytes(meter.quota().prefix()), hashes)
-                        .bytes())
+        return peers.askOthers(
+                        Questions.Topic.QUOTAS,
+                        Report.writeNumbers(question.shortBytes(meter.quota().prefix()), hashes)
+                                .bytes())
                 .thenApply(answers -> {
                     long[] latest = ownReads(meter, hashes);
                     for (byte[] answer : answers.values()) {

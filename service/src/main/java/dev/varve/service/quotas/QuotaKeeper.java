@@ -10,6 +10,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.service.admin.Questions;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
@@ -29,7 +30,6 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -50,6 +50,9 @@ import org.slf4j.LoggerFactory;
 public final class QuotaKeeper implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(QuotaKeeper.class);
+
+    /** The time between calls of {@link #look}. */
+    public static final long LOOK_MILLIS = 1000;
 
     /** So often the thread looks for changes that do not wake it, and lets late writers fail. */
     private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -72,23 +75,13 @@ public final class QuotaKeeper implements AutoCloseable {
     /** So long an eviction waits for the root. */
     private static final long ROOT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** The other nodes of a cluster. */
-    public interface Peers {
-
-        /** Returns the name of this node. */
-        String node();
-
-        /** Returns the answers of the nodes that give one within a second. Never blocks. */
-        CompletionStage<Map<String, byte[]>> ask(byte[] question);
-    }
-
     private record Lead(Replica replica, KeyRange keys) {}
 
     private record Place(Ledger ledger, Replica replica, KeyRange range) {}
 
     final Exchange exchange;
     final RandomGenerator random;
-    final AtomicLong evictedKeys = new AtomicLong();
+    final AtomicLong evictedKeys;
     private final ServedStore served;
     private final Environment environment;
     private final Consumer<QuotaMeters> readers;
@@ -118,17 +111,23 @@ public final class QuotaKeeper implements AutoCloseable {
     /**
      * Creates the keeper, which does nothing before the first {@link #look}.
      *
-     * @param peers null on a single server
+     * @param questions reaches the other nodes; null on a single server
      * @param readers receives the meters in which reads are to be noted
+     * @param evictedKeys counts the keys that this node evicts
      */
     @SuppressWarnings("exports") // The environment is exported only to some modules.
     public QuotaKeeper(
-            ServedStore served, @Nullable Peers peers, Environment environment, Consumer<QuotaMeters> readers) {
+            ServedStore served,
+            @Nullable Questions questions,
+            Environment environment,
+            Consumer<QuotaMeters> readers,
+            AtomicLong evictedKeys) {
         this.served = served;
         this.environment = environment;
         this.readers = readers;
         this.random = new SplittableRandom(environment.ticker().nanos());
-        this.exchange = new Exchange(this, peers);
+        this.evictedKeys = evictedKeys;
+        this.exchange = new Exchange(this, served.view().node(), questions);
         this.idleUntilNanos = environment.ticker().nanos();
         this.retriedNanos = idleUntilNanos;
     }
@@ -167,11 +166,6 @@ public final class QuotaKeeper implements AutoCloseable {
                 .map(ledger -> ledger.meter.reads())
                 .mapToLong(reads -> reads == null ? 0 : reads.sizeBytes())
                 .sum();
-    }
-
-    /** Returns how many keys this node has evicted since its start. */
-    public long evictedKeys() {
-        return evictedKeys.get();
     }
 
     /** Answers the keeper of another node. Never blocks. */

@@ -15,6 +15,7 @@ import dev.varve.storage.WriteBatch;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
@@ -37,7 +38,7 @@ final class EvictionTest {
     void open(@TempDir Path directory) {
         Store store = Store.open(directory, StoreOptions.defaults());
         served = new StandaloneStore(store, "a", Runnable::run);
-        QuotaKeeper keeper = new QuotaKeeper(served, null, store.state().environment(), _ -> {});
+        QuotaKeeper keeper = new QuotaKeeper(served, null, store.state().environment(), _ -> {}, new AtomicLong());
         ledger = new Ledger(new QuotaMeter(QUOTA, () -> {}), keeper.nanos());
         part = new LedPart(keeper, ledger, served, QUOTA.range());
 

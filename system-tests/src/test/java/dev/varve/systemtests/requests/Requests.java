@@ -2,7 +2,7 @@ package dev.varve.systemtests.requests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.http.RouteTable;
+import dev.varve.server.RouteTable;
 import dev.varve.server.resp.RedisTable;
 import dev.varve.systemtests.requests.Division.Sending;
 import dev.varve.systemtests.requests.Row.Need;

@@ -1,4 +1,4 @@
-package dev.varve.server.http;
+package dev.varve.server;
 
 import java.util.List;
 
@@ -9,7 +9,7 @@ public final class RouteTable {
 
     /** Returns each method with its path, such as {@code GET /v1/key}. */
     public static List<String> entries() {
-        return Endpoints.all().stream()
+        return Node.routes(VarveServer.features()).all().stream()
                 .flatMap(endpoint -> endpoint.methods().stream().map(method -> method + " " + endpoint.path()))
                 .toList();
     }

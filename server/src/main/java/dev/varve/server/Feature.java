@@ -1,0 +1,31 @@
+package dev.varve.server;
+
+import dev.varve.server.http.Endpoint;
+import java.util.List;
+
+/**
+ * A part of the product that plugs into the core, such as quotas or the Redis port. The core knows no feature: the
+ * server gives it a list of them. A {@link Node} calls these methods in the order in which they stand here, each on
+ * one feature after the other. An instance serves one node.
+ */
+public interface Feature extends AutoCloseable {
+
+    /**
+     * Returns the routes that the feature adds to the HTTP port. Their handlers run only after {@link #start}, except
+     * those that are marked {@link Endpoint#withoutStore}.
+     */
+    List<Endpoint> routes();
+
+    /**
+     * Starts the feature's services, and adds its messages, metrics, checks and periodic tasks. The store is open, but
+     * no client is served yet.
+     */
+    void start(Node node);
+
+    /**
+     * Ends the feature's threads. The connections of clients are closed, but the store is not. This is also called if
+     * the feature has not been started.
+     */
+    @Override
+    default void close() {}
+}

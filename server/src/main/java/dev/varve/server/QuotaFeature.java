@@ -1,0 +1,53 @@
+package dev.varve.server;
+
+import dev.varve.server.findings.QuotaChecks;
+import dev.varve.server.http.Endpoint;
+import dev.varve.server.http.QuotaEndpoints;
+import dev.varve.server.metrics.QuotaMetrics;
+import dev.varve.server.net.Services;
+import dev.varve.service.admin.Questions;
+import dev.varve.service.admin.QuotaAdmin;
+import dev.varve.service.quotas.QuotaKeeper;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Plugs the quotas into a node: their enforcement, routes, metrics and checks. */
+public final class QuotaFeature implements Feature {
+    /** Null until the start. */
+    private volatile @Nullable QuotaAdmin admin;
+
+    @Override
+    public List<Endpoint> routes() {
+        return new QuotaEndpoints(() -> Objects.requireNonNull(admin, "the quotas are not enforced yet")).all();
+    }
+
+    @Override
+    public void start(Node node) {
+        Services services = node.services();
+        Questions questions = services.admin().questions();
+        QuotaKeeper keeper = new QuotaKeeper(
+                node.served(),
+                node.options().cluster() == null ? null : questions,
+                node.environment(),
+                node.reads()::noteIn,
+                services.evictedKeys());
+        QuotaAdmin quotas = new QuotaAdmin(node.served(), services.audit(), keeper);
+        admin = quotas;
+        questions.answer(Questions.Topic.QUOTAS, asked -> CompletableFuture.completedFuture(keeper.answer(asked)));
+        keeper.look();
+        node.loops().repeat(keeper::look, QuotaKeeper.LOOK_MILLIS);
+        services.metrics().add(() -> QuotaMetrics.collect(quotas));
+        node.addChecks(_ -> CompletableFuture.completedFuture(QuotaChecks.check(
+                quotas.uses(), quotas.trouble(), node.served().view().node())));
+    }
+
+    @Override
+    public void close() {
+        QuotaAdmin started = admin;
+        if (started != null) {
+            started.close();
+        }
+    }
+}
