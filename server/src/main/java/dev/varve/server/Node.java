@@ -26,7 +26,6 @@ import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.ScriptExchange;
 import dev.varve.service.admin.UserAdmin;
-import dev.varve.service.backup.BackupService;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.service.journal.Journal;
 import dev.varve.service.routing.KeyValueService;
@@ -179,7 +178,6 @@ public final class Node {
         loops.network().traffic().serve(served);
         ShardLogs logs = new ShardLogs(served, pool, environment.allocator());
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
-        BackupService backups = new BackupService(served, pool, audit, journal, environment);
         ClusterAdmin admin = new ClusterAdmin(served, audit);
         Waits waits = Waits.of(
                 logs,
@@ -195,7 +193,7 @@ public final class Node {
                 ScriptExchange.of(scripts.shared(), served, admin.questions(), environment.allocator());
         loops.repeat(exchange::catchUp, ScriptExchange.LOOK_MILLIS);
         Findings findings =
-                new Findings(served, admin, backups, checks, insight.checks(), insight::failures, options, environment);
+                new Findings(served, admin, checks, insight.checks(), insight::failures, options, environment);
         loops.repeat(() -> findings.sample(() -> Totals.of(loops.metrics(), syncs)), Findings.SAMPLE_MILLIS);
         ShardReads reads = new ShardReads(
                 served, pool, options.readThreads(), loops.network().memory().large());
@@ -210,13 +208,11 @@ public final class Node {
                 admin,
                 exchange,
                 new UserAdmin(served, audit, environment.random()),
-                backups,
                 journal,
                 audit,
                 new MetricsPage(
                         served,
                         admin,
-                        backups,
                         syncs,
                         environment.allocator(),
                         loops.metrics(),
@@ -273,6 +269,11 @@ public final class Node {
 
     public Environment environment() {
         return environment;
+    }
+
+    /** The threads for work that may need the disk. */
+    public ReadPool pool() {
+        return pool;
     }
 
     /** The replicas and the users of this node. The store must be open. */

@@ -77,7 +77,7 @@ public final class BackupChecks {
      *
      * @param level that of the cluster
      */
-    static List<Finding> ofArchivers(List<Archiver> old, int level) {
+    public static List<Finding> ofArchivers(List<Archiver> old, int level) {
         return old.stream()
                 .map(archiver -> new Finding(
                         "outdated-archiver",

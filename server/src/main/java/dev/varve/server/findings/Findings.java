@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.UserTable;
-import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
@@ -24,7 +23,6 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
-import dev.varve.service.backup.BackupService;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.Store;
@@ -53,7 +51,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the checks for a running server. Each node checks its own machine and store. The node that is asked adds the
- * checks of the cluster, its shards and its backups, and compares the nodes. No check reads or writes a file.
+ * checks of the cluster and of the features, and compares the nodes. No check reads or writes a file.
  * Thread-safe.
  */
 public final class Findings {
@@ -88,7 +86,6 @@ public final class Findings {
 
     private final ServedStore served;
     private final ClusterAdmin admin;
-    private final BackupService backups;
     private final List<Checks> ofFeatures;
     private final ReadPool pool;
     private final DoubleSupplier failures;
@@ -117,7 +114,6 @@ public final class Findings {
     public Findings(
             ServedStore served,
             ClusterAdmin admin,
-            BackupService backups,
             List<Checks> ofFeatures,
             ReadPool pool,
             DoubleSupplier failures,
@@ -125,7 +121,6 @@ public final class Findings {
             Environment environment) {
         this.served = served;
         this.admin = admin;
-        this.backups = backups;
         this.ofFeatures = ofFeatures;
         this.pool = pool;
         this.failures = failures;
@@ -180,13 +175,8 @@ public final class Findings {
         var _ = own().thenCompose(own -> allNodes
                         ? withOthers(caller, own)
                         : gather(checks -> checks.ofCluster(false))
-                                .thenApply(last -> merge(
-                                        own,
-                                        Questions.Answers.NONE,
-                                        List.of(),
-                                        backups.overview(),
-                                        last,
-                                        clock.instant())))
+                                .thenApply(
+                                        last -> merge(own, Questions.Answers.NONE, List.of(), last, clock.instant())))
                 .whenComplete((report, failure) -> {
                     var _ = failure == null ? result.complete(report) : result.completeExceptionally(known(failure));
                 });
@@ -217,7 +207,6 @@ public final class Findings {
     private CompletableFuture<FindingsReport> withOthers(Caller caller, FindingsReport own) {
         Instant asked = clock.instant();
         CompletableFuture<List<Finding>> ofShards = checkShards(caller);
-        CompletionStage<BackupOverview> progress = backups.overviewOfAll();
         CompletableFuture<List<Finding>> last = gather(checks -> checks.ofCluster(true));
         return askOthers()
                 // A short pause of a node is no finding.
@@ -225,9 +214,8 @@ public final class Findings {
                         ClusterChecks.unchecked(admin.status(), first.missing()).isEmpty()
                                 ? CompletableFuture.completedFuture(first)
                                 : askOthers())
-                .thenCompose(others -> ofShards.thenCombine(
-                        progress.thenCombine(last, Map::entry),
-                        (shards, rest) -> merge(own, others, shards, rest.getKey(), rest.getValue(), asked)));
+                .thenCompose(others ->
+                        ofShards.thenCombine(last, (shards, rest) -> merge(own, others, shards, rest, asked)));
     }
 
     /** Runs one check of each feature at once, and joins their findings in the order of the features. */
@@ -272,12 +260,7 @@ public final class Findings {
     }
 
     private FindingsReport merge(
-            FindingsReport own,
-            Questions.Answers others,
-            List<Finding> ofShards,
-            BackupOverview progress,
-            List<Finding> last,
-            Instant asked) {
+            FindingsReport own, Questions.Answers others, List<Finding> ofShards, List<Finding> last, Instant asked) {
         Instant now = clock.instant();
         ClusterStatus status = admin.status();
         List<Finding> found = new ArrayList<>(ClusterChecks.check(status, commits.overdue(), now));
@@ -298,9 +281,6 @@ public final class Findings {
         found.addAll(ofNodes);
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
-        found.addAll(BackupChecks.check(progress, now));
-        found.addAll(BackupChecks.ofArchivers(
-                backups.oldArchivers(), served.replica().level()));
         found.addAll(last);
         return new FindingsReport(
                 found.stream()

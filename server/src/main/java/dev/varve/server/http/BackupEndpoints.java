@@ -22,38 +22,47 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The routes of {@code varve backup}. */
-final class BackupEndpoints {
+public final class BackupEndpoints {
 
     /** The memory of a download: its pieces in transit, and the window of the log. A large entry needs more. */
     private static final long DOWNLOAD_BYTES = 384 << 10;
 
-    static final List<Endpoint> ENDPOINTS = List.of(
-            change(Routes.BACKUP_HOLDS, "POST", BodyRule.EMPTY, BackupEndpoints::hold)
-                    .only(
-                            QueryParameters.SHARD,
-                            QueryParameters.STALE,
-                            QueryParameters.BYTES_PER_SECOND,
-                            QueryParameters.TIMEOUT),
-            change(Routes.BACKUP_HOLD, "PUT", BodyRule.EMPTY, BackupEndpoints::renew),
-            change(Routes.BACKUP_HOLD, "DELETE", BodyRule.EMPTY, BackupEndpoints::release),
-            read(Routes.BACKUP_FILE, BackupEndpoints::file).only(QueryParameters.OFFSET, QueryParameters.TIMEOUT),
-            read(Routes.BACKUP_LOG, BackupEndpoints::log)
-                    .only(
-                            QueryParameters.SHARD,
-                            QueryParameters.FROM,
-                            QueryParameters.RAISE,
-                            QueryParameters.STALE,
-                            QueryParameters.TIMEOUT),
-            Endpoint.read(Routes.BACKUP_STATUS, Permission.MONITOR, OperationKind.OTHER, BackupEndpoints::progress)
-                    .only(QueryParameters.NODES, QueryParameters.TIMEOUT),
-            change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report),
-            Endpoint.task(Routes.BACKUP_STATUS, "DELETE", BackupEndpoints::drop)
-                    .only(QueryParameters.REPOSITORY, QueryParameters.TIMEOUT));
+    private final Supplier<BackupService> service;
 
-    private BackupEndpoints() {}
+    /** @param service is called for each request, when the store is open */
+    public BackupEndpoints(Supplier<BackupService> service) {
+        this.service = service;
+    }
+
+    /** Returns the entries for the table of routes. */
+    public List<Endpoint> all() {
+        return List.of(
+                change(Routes.BACKUP_HOLDS, "POST", BodyRule.EMPTY, this::hold)
+                        .only(
+                                QueryParameters.SHARD,
+                                QueryParameters.STALE,
+                                QueryParameters.BYTES_PER_SECOND,
+                                QueryParameters.TIMEOUT),
+                change(Routes.BACKUP_HOLD, "PUT", BodyRule.EMPTY, this::renew),
+                change(Routes.BACKUP_HOLD, "DELETE", BodyRule.EMPTY, this::release),
+                read(Routes.BACKUP_FILE, this::file).only(QueryParameters.OFFSET, QueryParameters.TIMEOUT),
+                read(Routes.BACKUP_LOG, this::log)
+                        .only(
+                                QueryParameters.SHARD,
+                                QueryParameters.FROM,
+                                QueryParameters.RAISE,
+                                QueryParameters.STALE,
+                                QueryParameters.TIMEOUT),
+                Endpoint.read(Routes.BACKUP_STATUS, Permission.MONITOR, OperationKind.OTHER, this::progress)
+                        .only(QueryParameters.NODES, QueryParameters.TIMEOUT),
+                change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> this::report),
+                Endpoint.task(Routes.BACKUP_STATUS, "DELETE", this::drop)
+                        .only(QueryParameters.REPOSITORY, QueryParameters.TIMEOUT));
+    }
 
     private static Endpoint read(String path, Endpoint.Parser parser) {
         return Endpoint.read(path, Permission.BACKUP, OperationKind.OTHER, parser);
@@ -63,16 +72,12 @@ final class BackupEndpoints {
         return Endpoint.task(path, method, Permission.BACKUP, body, parser);
     }
 
-    private static BackupService backups(HttpConnection connection) {
-        return connection.server().services().backups();
-    }
-
-    private static Endpoint.Handler hold(Parameters parameters) {
+    private Endpoint.Handler hold(Parameters parameters) {
         Integer shard = shard(parameters);
         boolean stale = parameters.flag(QueryParameters.STALE);
         long rate = rate(parameters.optionalText(QueryParameters.BYTES_PER_SECOND));
         return (connection, request, body) -> {
-            BackupService backups = backups(connection);
+            BackupService backups = service.get();
             await(
                     connection,
                     request,
@@ -99,10 +104,10 @@ final class BackupEndpoints {
                 : Integer.valueOf((int) Math.min(position(QueryParameters.SHARD, text), Integer.MAX_VALUE));
     }
 
-    private static Endpoint.Handler renew(Parameters parameters) {
+    private Endpoint.Handler renew(Parameters parameters) {
         String id = parameters.variable(0);
         return (connection, request, body) -> {
-            backups(connection).renew(request.caller(), id);
+            service.get().renew(request.caller(), id);
             connection.noContent(request);
         };
     }
@@ -120,26 +125,26 @@ final class BackupEndpoints {
         return rate;
     }
 
-    private static Endpoint.Handler release(Parameters parameters) {
+    private Endpoint.Handler release(Parameters parameters) {
         String id = parameters.variable(0);
         return (connection, request, body) -> await(
                 connection,
                 request,
-                backups(connection).release(request.caller(), id),
+                service.get().release(request.caller(), id),
                 done -> connection.noContent(request),
                 unwanted -> {});
     }
 
-    private static Endpoint.Handler file(Parameters parameters) {
+    private Endpoint.Handler file(Parameters parameters) {
         String id = parameters.variable(0);
         String file = parameters.variable(1);
         String text = parameters.optionalText(QueryParameters.OFFSET);
         long offset = text == null ? 0 : position(QueryParameters.OFFSET, text);
         return (connection, request, body) ->
-                download(connection, request, backups(connection).file(request.caller(), id, file, offset));
+                download(connection, request, service.get().file(request.caller(), id, file, offset));
     }
 
-    private static Endpoint.Handler log(Parameters parameters) {
+    private Endpoint.Handler log(Parameters parameters) {
         Integer shard = shard(parameters);
         boolean raise = parameters.flag(QueryParameters.RAISE);
         boolean stale = parameters.flag(QueryParameters.STALE);
@@ -148,8 +153,8 @@ final class BackupEndpoints {
                 connection,
                 request,
                 stale
-                        ? backups(connection).staleLog(request.caller(), shard, from)
-                        : backups(connection).log(request.caller(), shard, from, raise, request.deadlineNanos()),
+                        ? service.get().staleLog(request.caller(), shard, from)
+                        : service.get().log(request.caller(), shard, from, raise, request.deadlineNanos()),
                 entries -> download(connection, request, entries),
                 unwanted -> {});
     }
@@ -165,10 +170,10 @@ final class BackupEndpoints {
         return position;
     }
 
-    private static Endpoint.Handler progress(Parameters parameters) {
-        boolean allNodes = InsightEndpoints.allNodes(parameters);
+    private Endpoint.Handler progress(Parameters parameters) {
+        boolean allNodes = parameters.allNodes();
         return (connection, request, body) -> {
-            BackupService backups = backups(connection);
+            BackupService backups = service.get();
             await(
                     connection,
                     request,
@@ -178,17 +183,17 @@ final class BackupEndpoints {
         };
     }
 
-    private static void report(HttpConnection connection, Request request, byte[] body) {
-        backups(connection).report(request.caller(), RepositoryReport.parseBody(body), ArchiverVersion.parseBody(body));
+    private void report(HttpConnection connection, Request request, byte[] body) {
+        service.get().report(request.caller(), RepositoryReport.parseBody(body), ArchiverVersion.parseBody(body));
         connection.noContent(request);
     }
 
-    private static Endpoint.Handler drop(Parameters parameters) {
+    private Endpoint.Handler drop(Parameters parameters) {
         String name = new String(parameters.query().required(QueryParameters.REPOSITORY), StandardCharsets.UTF_8);
         return (connection, request, body) -> await(
                 connection,
                 request,
-                backups(connection).drop(request.caller(), name),
+                service.get().drop(request.caller(), name),
                 done -> connection.noContent(request),
                 unwanted -> {});
     }

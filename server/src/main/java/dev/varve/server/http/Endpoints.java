@@ -77,7 +77,6 @@ public final class Endpoints {
                         InsightEndpoints.ENDPOINTS,
                         EventEndpoints.ENDPOINTS,
                         UserEndpoints.ENDPOINTS,
-                        BackupEndpoints.ENDPOINTS,
                         ofFeatures,
                         ServerEndpoints.ENDPOINTS)
                 .flatMap(List::stream)

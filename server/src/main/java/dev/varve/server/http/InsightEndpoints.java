@@ -10,9 +10,7 @@ import static dev.varve.protocol.QueryParameters.SEPARATOR;
 import static dev.varve.protocol.QueryParameters.SEPARATOR64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 
-import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
-import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
 import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.OperationKind;
@@ -53,12 +51,12 @@ final class InsightEndpoints {
     }
 
     private static Endpoint.Handler history(Parameters parameters) {
-        boolean all = allNodes(parameters);
+        boolean all = parameters.allNodes();
         boolean ofDay = switch (parameters.optionalText(PERIOD)) {
             case "1d" -> true;
             case "10m" -> false;
             case null -> false;
-            default -> throw unknownValue(PERIOD, "Give 10m or 1d, or leave it out for 10m.");
+            default -> throw Parameters.unknownValue(PERIOD, "Give 10m or 1d, or leave it out for 10m.");
         };
         String after = parameters.optionalText(AFTER);
         long seconds = after == null ? Long.MIN_VALUE : ParameterText.number(AFTER, after);
@@ -69,18 +67,18 @@ final class InsightEndpoints {
     }
 
     private static Endpoint.Handler slow(Parameters parameters) {
-        boolean all = allNodes(parameters);
+        boolean all = parameters.allNodes();
         int limit = (int) Math.min(parameters.count(LIMIT), SLOW_REQUESTS_MAX);
         return handler(all, REPORT_BYTES, (insight, request) -> insight.slow(request.caller(), all, limit));
     }
 
     private static Endpoint.Handler top(Parameters parameters) {
-        boolean all = allNodes(parameters);
+        boolean all = parameters.allNodes();
         return handler(all, REPORT_BYTES, (insight, request) -> insight.top(request.caller(), all));
     }
 
     private static Endpoint.Handler usage(Parameters parameters) {
-        boolean all = allNodes(parameters);
+        boolean all = parameters.allNodes();
         byte[] prefix = Objects.requireNonNullElse(parameters.query().unlessEmpty(PREFIX, PREFIX64), new byte[0]);
         byte[] separator = Objects.requireNonNullElse(parameters.query().optional(SEPARATOR, SEPARATOR64), new byte[0]);
         long asked = parameters.count(LIMIT);
@@ -103,7 +101,7 @@ final class InsightEndpoints {
     }
 
     private static Endpoint.Handler findings(Parameters parameters) {
-        boolean all = allNodes(parameters);
+        boolean all = parameters.allNodes();
         return (connection, request, body) -> ReportAnswer.send(
                 connection,
                 request,
@@ -123,19 +121,5 @@ final class InsightEndpoints {
             long bytes = nodeBytes * (allNodes ? insight.nodes() : 1);
             ReportAnswer.send(connection, request, bytes, () -> work.apply(insight, request));
         };
-    }
-
-    /** Returns whether the request has {@code nodes=all}. */
-    static boolean allNodes(Parameters parameters) {
-        String nodes = parameters.optionalText(NODES);
-        if (nodes != null && !nodes.equals("all")) {
-            throw unknownValue(NODES, "Give nodes=all, or leave it out for this node alone.");
-        }
-        return nodes != null;
-    }
-
-    private static ProblemException unknownValue(String name, String remedy) {
-        return new ProblemException(
-                ErrorCode.MALFORMED_PARAMETER, "The query parameter \"" + name + "\" has an unknown value.", remedy);
     }
 }

@@ -62,6 +62,21 @@ final class Parameters {
         return head;
     }
 
+    /** Returns whether the request has {@code nodes=all}. */
+    boolean allNodes() {
+        String nodes = optionalText(QueryParameters.NODES);
+        if (nodes != null && !nodes.equals("all")) {
+            throw unknownValue(QueryParameters.NODES, "Give nodes=all, or leave it out for this node alone.");
+        }
+        return nodes != null;
+    }
+
+    /** Returns the refusal of a query parameter that has none of its few possible values. */
+    static ProblemException unknownValue(String name, String remedy) {
+        return new ProblemException(
+                ErrorCode.MALFORMED_PARAMETER, "The query parameter \"" + name + "\" has an unknown value.", remedy);
+    }
+
     QueryParameters query() {
         return query;
     }

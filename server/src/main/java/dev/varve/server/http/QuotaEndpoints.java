@@ -81,10 +81,8 @@ public final class QuotaEndpoints {
         String named = Objects.requireNonNullElse(parameters.optionalText(WHEN_FULL), QuotaList.REFUSE);
         if (!List.of(QuotaList.REFUSE, QuotaList.EVICT, QuotaList.EVICT_EXPIRING)
                 .contains(named)) {
-            throw new ProblemException(
-                    ErrorCode.MALFORMED_PARAMETER,
-                    "The query parameter \"" + WHEN_FULL + "\" has an unknown value.",
-                    "Give refuse, evict or evict-expiring, or leave it out for refuse.");
+            throw Parameters.unknownValue(
+                    WHEN_FULL, "Give refuse, evict or evict-expiring, or leave it out for refuse.");
         }
         return named;
     }

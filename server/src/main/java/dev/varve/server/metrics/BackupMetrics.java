@@ -17,13 +17,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** What {@code varve backup} has reported. A metric is absent until its first report. */
-final class BackupMetrics {
+public final class BackupMetrics {
 
     private final Map<String, GaugeSnapshot.Builder> gauges = new LinkedHashMap<>();
 
     private BackupMetrics() {}
 
-    static List<MetricSnapshot> collect(BackupOverview overview) {
+    public static List<MetricSnapshot> collect(BackupOverview overview) {
         BackupMetrics metrics = new BackupMetrics();
         Set<String> names = new HashSet<>();
         Instant backup = null;

@@ -8,7 +8,6 @@ import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.service.admin.ClusterAdmin;
-import dev.varve.service.backup.BackupService;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.memory.Allocator;
 import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
@@ -31,7 +30,6 @@ public final class MetricsPage {
 
     private final ServedStore served;
     private final ClusterAdmin admin;
-    private final BackupService backups;
     private final LogSyncMetrics syncs;
     private final Allocator allocator;
     private final List<LoopMetrics> loops;
@@ -57,7 +55,6 @@ public final class MetricsPage {
     public MetricsPage(
             ServedStore served,
             ClusterAdmin admin,
-            BackupService backups,
             LogSyncMetrics syncs,
             Allocator allocator,
             List<LoopMetrics> loops,
@@ -65,7 +62,6 @@ public final class MetricsPage {
             Supplier<TopLoad> load) {
         this.served = served;
         this.admin = admin;
-        this.backups = backups;
         this.syncs = syncs;
         this.allocator = allocator;
         this.loops = List.copyOf(loops);
@@ -103,7 +99,6 @@ public final class MetricsPage {
         metrics.addAll(syncs.collect());
         metrics.addAll(ofReplicas());
         metrics.addAll(SecretMetrics.collect(served.users().known()));
-        metrics.addAll(BackupMetrics.collect(backups.overview()));
         ofFeatures.forEach(source -> metrics.addAll(source.get()));
         metrics.addAll(Snapshots.gauges(gauges));
         metrics.add(Snapshots.labelled(

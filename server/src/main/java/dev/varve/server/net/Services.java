@@ -7,7 +7,6 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.ScriptExchange;
 import dev.varve.service.admin.UserAdmin;
-import dev.varve.service.backup.BackupService;
 import dev.varve.service.journal.Journal;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.waits.Waits;
@@ -26,7 +25,6 @@ public record Services(
         ClusterAdmin admin,
         ScriptExchange scripts,
         UserAdmin users,
-        BackupService backups,
         Journal journal,
         AuditLog audit,
         MetricsPage metrics,
