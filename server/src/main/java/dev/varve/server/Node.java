@@ -211,13 +211,7 @@ public final class Node {
                 journal,
                 audit,
                 new MetricsPage(
-                        served,
-                        admin,
-                        syncs,
-                        environment.allocator(),
-                        loops.metrics(),
-                        gauges(watches, waits, more),
-                        loops.network().traffic().busiest()::report),
+                        served, admin, syncs, environment.allocator(), loops.metrics(), gauges(watches, waits, more)),
                 insight.start(served, reads, admin.questions(), loops, syncs, this::freeBytes, environment),
                 findings,
                 new AtomicLong());

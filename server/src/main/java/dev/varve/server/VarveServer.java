@@ -190,7 +190,7 @@ public final class VarveServer implements AutoCloseable {
 
     /** Returns the features of a new server, in the order of their start and of their findings. */
     static List<Feature> features() {
-        return List.of(new BackupFeature(), new QuotaFeature());
+        return List.of(new ShardFeature(), new BackupFeature(), new QuotaFeature());
     }
 
     /** Creates the allocator of this node. The largest value must fit, even if the heap is too small. */

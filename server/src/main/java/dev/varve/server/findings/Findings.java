@@ -10,11 +10,9 @@ import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
-import dev.varve.protocol.TopLoad;
 import dev.varve.protocol.UnexpectedAnswerException;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.checks.Checks;
 import dev.varve.server.metrics.Totals;
@@ -23,8 +21,6 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
-import dev.varve.sharding.Shards;
-import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
@@ -66,21 +62,11 @@ public final class Findings {
             "failed-node", Set.of("log-failed"),
             "unchecked-node", Set.of("failed-node", "lagging-node", "not-a-member"));
 
-    private static final Set<String> CAUSES_OF_FAILURES = Set.of(
-            "disk-full",
-            "store-blocked",
-            "log-failed",
-            "failed-node",
-            "no-leader",
-            GapChecks.ID,
-            "shard-no-leader",
-            "shard-prepared");
+    private static final Set<String> CAUSES_OF_FAILURES =
+            Set.of("disk-full", "store-blocked", "log-failed", "failed-node", "no-leader");
 
     /** Requests wait no longer for a check, so they cannot pile up while it hangs. */
     private static final long CHECK_SECONDS = 10;
-
-    /** The list of shards waits for a silent node for less than half of this time. */
-    private static final long SHARDS_SECONDS = 6;
 
     private static final Logger logger = LoggerFactory.getLogger(Findings.class);
 
@@ -206,7 +192,7 @@ public final class Findings {
 
     private CompletableFuture<FindingsReport> withOthers(Caller caller, FindingsReport own) {
         Instant asked = clock.instant();
-        CompletableFuture<List<Finding>> ofShards = checkShards(caller);
+        CompletableFuture<List<Finding>> ofReplicas = gather(checks -> checks.ofReplicas(caller));
         CompletableFuture<List<Finding>> last = gather(checks -> checks.ofCluster(true));
         return askOthers()
                 // A short pause of a node is no finding.
@@ -215,7 +201,7 @@ public final class Findings {
                                 ? CompletableFuture.completedFuture(first)
                                 : askOthers())
                 .thenCompose(others ->
-                        ofShards.thenCombine(last, (shards, rest) -> merge(own, others, shards, rest, asked)));
+                        ofReplicas.thenCombine(last, (first, rest) -> merge(own, others, first, rest, asked)));
     }
 
     /** Runs one check of each feature at once, and joins their findings in the order of the features. */
@@ -230,37 +216,12 @@ public final class Findings {
         return all;
     }
 
-    /** Asks all nodes for their replicas and their load, if the cluster has shards. */
-    private CompletableFuture<List<Finding>> checkShards(Caller caller) {
-        if (!admin.status().sharded()) {
-            return CompletableFuture.completedFuture(List.of());
-        }
-        return admin.shards()
-                .list(caller)
-                .thenCombine(
-                        admin.questions().askAll(Questions.Topic.TOP, new byte[0]),
-                        (status, reports) -> ShardChecks.check(
-                                status, reports.stream().flatMap(Findings::load).toList(), clock.instant()))
-                .orTimeout(SHARDS_SECONDS, TimeUnit.SECONDS)
-                .exceptionally(failure -> {
-                    logger.debug("Cannot check the shards", failure);
-                    return List.of(ShardChecks.unchecked(served.view().node()));
-                });
-    }
-
-    private static Stream<TopLoad.Window> load(byte[] report) {
-        if (report[0] != '{') { // The node has failed to make its report.
-            return Stream.empty();
-        }
-        return TopLoad.windows(TopLoad.FORM.parse(new String(report, UTF_8)), ShardChecks.LOAD_SECONDS).stream();
-    }
-
     private CompletableFuture<Questions.Answers> askOthers() {
         return admin.questions().askEach(Questions.Topic.FINDINGS, new byte[0]).toCompletableFuture();
     }
 
     private FindingsReport merge(
-            FindingsReport own, Questions.Answers others, List<Finding> ofShards, List<Finding> last, Instant asked) {
+            FindingsReport own, Questions.Answers others, List<Finding> ofReplicas, List<Finding> last, Instant asked) {
         Instant now = clock.instant();
         ClusterStatus status = admin.status();
         List<Finding> found = new ArrayList<>(ClusterChecks.check(status, commits.overdue(), now));
@@ -277,7 +238,7 @@ public final class Findings {
             }
         });
         found.addAll(0, NodeComparisons.disks(nodes)); // Before the lag that a slow disk causes.
-        found.addAll(ofShards);
+        found.addAll(ofReplicas);
         found.addAll(ofNodes);
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
@@ -291,9 +252,13 @@ public final class Findings {
                 missing);
     }
 
-    private static boolean isSuperseded(Finding finding, List<Finding> all) {
+    private boolean isSuperseded(Finding finding, List<Finding> all) {
         if (finding.id().equals(StoreChecks.REQUESTS_FAIL)) { // The cause can be on any node.
-            return all.stream().anyMatch(other -> CAUSES_OF_FAILURES.contains(other.id()));
+            return all.stream()
+                    .anyMatch(other -> CAUSES_OF_FAILURES.contains(other.id())
+                            || ofFeatures.stream()
+                                    .anyMatch(
+                                            checks -> checks.causesOfFailures().contains(other.id())));
         }
         Set<String> better = SUPERSEDED.getOrDefault(finding.id(), Set.of());
         return all.stream()
@@ -342,13 +307,7 @@ public final class Findings {
                             .flatMap(replica -> replica.repeatedCopies().stream())
                             .toList()));
         }
-        ShardHost host = served.shards();
-        if (host != null) {
-            found.addAll(ShardChecks.prepared(node, host.oldestPrepared()));
-            found.addAll(ShardChecks.users(
-                    shardsWithoutUsers(host),
-                    shard -> host.knowsLeader(shard) || host.userSpread().hasMissed(shard)));
-        }
+        ofFeatures.forEach(checks -> found.addAll(checks.ofNode(node)));
         if (options.cluster() != null) {
             found.addAll(SavedCopyChecks.check(node, files, options.data()));
         }
@@ -359,17 +318,6 @@ public final class Findings {
         NodeFacts facts = machine.measure(node, fileBytes, syncs.nanos());
         found.addAll(MachineChecks.check(facts, exposure.onNetwork(), options.maxConnections()));
         return new FindingsReport(found, List.of(facts), List.of());
-    }
-
-    /** Leaves out the child of a split that is not written yet. */
-    private List<Integer> shardsWithoutUsers(ShardHost host) {
-        ShardMap map = Shards.of(served).map();
-        if (!map.isSharded() || !served.users().known().areUsed()) {
-            return List.of();
-        }
-        return host.userSpread().overdue().stream()
-                .filter(id -> map.shards().stream().anyMatch(shard -> shard.id() == id))
-                .toList();
     }
 
     private boolean anonymousHasRights() {

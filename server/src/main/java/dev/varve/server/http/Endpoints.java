@@ -73,7 +73,6 @@ public final class Endpoints {
                         BatchEndpoint.ENDPOINTS,
                         WatchHandler.ENDPOINTS,
                         ClusterEndpoints.ENDPOINTS,
-                        ShardEndpoints.ENDPOINTS,
                         InsightEndpoints.ENDPOINTS,
                         EventEndpoints.ENDPOINTS,
                         UserEndpoints.ENDPOINTS,

@@ -36,34 +36,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The routes of {@code varve shards}. */
-final class ShardEndpoints {
-
-    static final List<Endpoint> ENDPOINTS = List.of(
-            Endpoint.read(Routes.SHARDS, Permission.MONITOR, OperationKind.OTHER, parameters -> ShardEndpoints::list)
-                    .only(TIMEOUT),
-            Endpoint.task(Routes.SHARDS_ENABLE, "POST", ShardEndpoints::enable)
-                    .only(REPLICAS, CONFIRM, PAUSED, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_SPLIT, "POST", ShardEndpoints::split).only(KEY, KEY64, SHARD, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_MERGE, "POST", ShardEndpoints::merge).only(SHARD, WITH, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_MOVE, "POST", ShardEndpoints::move).only(SHARD, FROM, TO, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_CANCEL, "POST", ShardEndpoints::cancel).only(JOB, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_BALANCER, "POST", ShardEndpoints::balancer)
-                    .only(PAUSED, MAX_SHARD_BYTES, REPLACE_AFTER, REST, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_DRAINED, "PUT", parameters -> drain(parameters, true))
-                    .only(ID, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_DRAINED, "DELETE", parameters -> drain(parameters, false))
-                    .only(ID, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_RECOVER, "POST", ShardEndpoints::recover)
-                    .only(SHARD, FROM, CONFIRM, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_RESTORE, "POST", ShardEndpoints::restore)
-                    .only(SHARD, FROM, EMPTY, CONFIRM, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_KEPT, "PUT", parameters -> keep(parameters, true))
-                    .only(PREFIX, PREFIX64, TIMEOUT),
-            Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
-                    .only(PREFIX, PREFIX64, TIMEOUT));
+public final class ShardEndpoints {
 
     private static final String SEE_SHARDS = "See the jobs in /v1/shards before you repeat the request.";
 
@@ -75,10 +52,39 @@ final class ShardEndpoints {
     private static final long SHARD_BYTES = 8 << 10;
     private static final long PREFIX_BYTES = 1 << 10;
 
-    private ShardEndpoints() {}
+    private final Supplier<ShardControl> control;
 
-    private static void list(HttpConnection connection, Request request, byte[] body) {
-        ShardControl shards = connection.server().admin().shards();
+    /** @param control is called for each request, when the store is open */
+    public ShardEndpoints(Supplier<ShardControl> control) {
+        this.control = control;
+    }
+
+    /** Returns the entries for the table of routes. */
+    public List<Endpoint> all() {
+        return List.of(
+                Endpoint.read(Routes.SHARDS, Permission.MONITOR, OperationKind.OTHER, parameters -> this::list)
+                        .only(TIMEOUT),
+                Endpoint.task(Routes.SHARDS_ENABLE, "POST", this::enable).only(REPLICAS, CONFIRM, PAUSED, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_SPLIT, "POST", this::split).only(KEY, KEY64, SHARD, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_MERGE, "POST", this::merge).only(SHARD, WITH, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_MOVE, "POST", this::move).only(SHARD, FROM, TO, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_CANCEL, "POST", this::cancel).only(JOB, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_BALANCER, "POST", this::balancer)
+                        .only(PAUSED, MAX_SHARD_BYTES, REPLACE_AFTER, REST, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_DRAINED, "PUT", parameters -> drain(parameters, true))
+                        .only(ID, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_DRAINED, "DELETE", parameters -> drain(parameters, false))
+                        .only(ID, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_RECOVER, "POST", this::recover).only(SHARD, FROM, CONFIRM, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_RESTORE, "POST", this::restore).only(SHARD, FROM, EMPTY, CONFIRM, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_KEPT, "PUT", parameters -> keep(parameters, true))
+                        .only(PREFIX, PREFIX64, TIMEOUT),
+                Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
+                        .only(PREFIX, PREFIX64, TIMEOUT));
+    }
+
+    private void list(HttpConnection connection, Request request, byte[] body) {
+        ShardControl shards = control.get();
         ReportAnswer.send(
                 connection,
                 request,
@@ -86,7 +92,7 @@ final class ShardEndpoints {
                 () -> shards.list(request.caller()).thenApply(status -> AnswerWriter.utf8(status.toJson())));
     }
 
-    private static Endpoint.Handler enable(Parameters parameters) {
+    private Endpoint.Handler enable(Parameters parameters) {
         String text = parameters.optionalText(REPLICAS);
         int replicas = text == null ? REPLICAS_DEFAULT : number(REPLICAS, text);
         boolean confirmed = parameters.flag(CONFIRM);
@@ -95,49 +101,45 @@ final class ShardEndpoints {
                 shards.enable(request.caller(), replicas, confirmed, paused, request.deadlineNanos()));
     }
 
-    private static Endpoint.Handler split(Parameters parameters) {
+    private Endpoint.Handler split(Parameters parameters) {
         byte[] key = parameters.boundary(KEY, KEY64);
         String text = parameters.optionalText(SHARD);
         Integer shard = text == null ? null : number(SHARD, text);
         return job((shards, request) -> shards.split(request.caller(), key, shard, request.deadlineNanos()));
     }
 
-    private static Endpoint.Handler merge(Parameters parameters) {
+    private Endpoint.Handler merge(Parameters parameters) {
         int shard = number(SHARD, parameters.text(SHARD));
         int other = number(WITH, parameters.text(WITH));
         return job((shards, request) -> shards.merge(request.caller(), shard, other, request.deadlineNanos()));
     }
 
-    private static Endpoint.Handler move(Parameters parameters) {
+    private Endpoint.Handler move(Parameters parameters) {
         int shard = number(SHARD, parameters.text(SHARD));
         String from = parameters.optionalText(FROM);
         String to = parameters.optionalText(TO);
         return job((shards, request) -> shards.move(request.caller(), shard, from, to, request.deadlineNanos()));
     }
 
-    private static Endpoint.Handler cancel(Parameters parameters) {
+    private Endpoint.Handler cancel(Parameters parameters) {
         int job = number(JOB, parameters.text(JOB));
         return job((shards, request) -> shards.cancel(request.caller(), job, request.deadlineNanos()));
     }
 
-    private static Endpoint.Handler recover(Parameters parameters) {
+    private Endpoint.Handler recover(Parameters parameters) {
         int shard = number(SHARD, parameters.text(SHARD));
         String from = parameters.optionalText(FROM);
         boolean confirmed = parameters.flag(CONFIRM);
         return (connection, request, body) -> await(
                 connection,
                 request,
-                connection
-                        .server()
-                        .admin()
-                        .shards()
-                        .recover(request.caller(), shard, from, confirmed, request.deadlineNanos()),
+                control.get().recover(request.caller(), shard, from, confirmed, request.deadlineNanos()),
                 recovery -> connection.json(
                         request,
                         AnswerWriter.utf8(RecoveryCopy.addTo(recovery.result().toJson(), recovery.copies()))));
     }
 
-    private static Endpoint.Handler restore(Parameters parameters) {
+    private Endpoint.Handler restore(Parameters parameters) {
         int shard = number(SHARD, parameters.text(SHARD));
         String from = parameters.optionalText(FROM);
         boolean isEmpty = parameters.flag(EMPTY);
@@ -145,17 +147,13 @@ final class ShardEndpoints {
         return (connection, request, body) -> await(
                 connection,
                 request,
-                connection
-                        .server()
-                        .admin()
-                        .shards()
-                        .restore(request.caller(), shard, from, isEmpty, confirmed, request.deadlineNanos()),
+                control.get().restore(request.caller(), shard, from, isEmpty, confirmed, request.deadlineNanos()),
                 restore -> connection.json(
                         request,
                         AnswerWriter.utf8(RecoveryCopy.addTo(restore.result().toJson(), restore.copies()))));
     }
 
-    private static Endpoint.Handler keep(Parameters parameters, boolean kept) {
+    private Endpoint.Handler keep(Parameters parameters, boolean kept) {
         byte[] given = parameters.boundary(PREFIX, PREFIX64);
         byte[] prefix = given == null ? parameters.query().required(PREFIX) : given;
         if (kept) {
@@ -164,7 +162,7 @@ final class ShardEndpoints {
         return change((shards, request) -> shards.keep(request.caller(), prefix, kept, request.deadlineNanos()));
     }
 
-    private static Endpoint.Handler balancer(Parameters parameters) {
+    private Endpoint.Handler balancer(Parameters parameters) {
         Boolean paused = parameters.optionalText(PAUSED) == null ? null : parameters.flag(PAUSED);
         String size = parameters.optionalText(MAX_SHARD_BYTES);
         Long maxShardBytes = size == null ? null : ParameterText.count(MAX_SHARD_BYTES, size);
@@ -179,17 +177,14 @@ final class ShardEndpoints {
         return text == null ? null : Duration.ofSeconds(number(name, text));
     }
 
-    private static Endpoint.Handler drain(Parameters parameters, boolean drained) {
+    private Endpoint.Handler drain(Parameters parameters, boolean drained) {
         String node = parameters.text(ID);
         return change((shards, request) -> shards.drain(request.caller(), node, drained, request.deadlineNanos()));
     }
 
-    private static Endpoint.Handler change(BiFunction<ShardControl, Request, CompletableFuture<Boolean>> make) {
-        return (connection, request, body) -> await(
-                connection,
-                request,
-                make.apply(connection.server().admin().shards(), request),
-                done -> connection.noContent(request));
+    private Endpoint.Handler change(BiFunction<ShardControl, Request, CompletableFuture<Boolean>> make) {
+        return (connection, request, body) ->
+                await(connection, request, make.apply(control.get(), request), done -> connection.noContent(request));
     }
 
     private static int number(String name, String text) {
@@ -203,11 +198,11 @@ final class ShardEndpoints {
         return number.intValue();
     }
 
-    private static Endpoint.Handler job(BiFunction<ShardControl, Request, CompletableFuture<ShardJob>> begin) {
+    private Endpoint.Handler job(BiFunction<ShardControl, Request, CompletableFuture<ShardJob>> begin) {
         return (connection, request, body) -> await(
                 connection,
                 request,
-                begin.apply(connection.server().admin().shards(), request),
+                begin.apply(control.get(), request),
                 job -> connection.json(request, AnswerWriter.utf8(job.toJson())));
     }
 

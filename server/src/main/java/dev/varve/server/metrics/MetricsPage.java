@@ -2,11 +2,9 @@ package dev.varve.server.metrics;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.protocol.AcceptHeader;
-import dev.varve.protocol.TopLoad;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.memory.Allocator;
@@ -34,7 +32,6 @@ public final class MetricsPage {
     private final Allocator allocator;
     private final List<LoopMetrics> loops;
     private final List<Gauge> gauges;
-    private final Supplier<TopLoad> load;
     private final List<Supplier<List<MetricSnapshot>>> ofFeatures = new CopyOnWriteArrayList<>();
     private final ExpositionFormats formats = ExpositionFormats.init();
 
@@ -58,15 +55,13 @@ public final class MetricsPage {
             LogSyncMetrics syncs,
             Allocator allocator,
             List<LoopMetrics> loops,
-            List<Gauge> gauges,
-            Supplier<TopLoad> load) {
+            List<Gauge> gauges) {
         this.served = served;
         this.admin = admin;
         this.syncs = syncs;
         this.allocator = allocator;
         this.loops = List.copyOf(loops);
         this.gauges = List.copyOf(gauges);
-        this.load = load;
     }
 
     /** Adds the metrics of a feature. The source is called for each request, on a thread that may block. */
@@ -118,7 +113,6 @@ public final class MetricsPage {
         List<MetricSnapshot> metrics =
                 new ArrayList<>(StoreMetrics.collect(sums, shared.of(replicas).all()));
         metrics.addAll(ClusterMetrics.collect(served.view(), sums, admin.lastComparison()));
-        long bytesInFlight = sums.root().sequencer().bytesInFlight();
         NodeResources resources = replicas.getFirst().store().state().resources();
         metrics.add(Snapshots.gauge(
                 "varve_metadata_bytes", "Estimated heap that keeps track of the files.", resources.metadataBytes()));
@@ -126,12 +120,9 @@ public final class MetricsPage {
                 "varve_metadata_limit_bytes",
                 "Above this heap for the files, only deletes are written.",
                 resources.metadataLimitBytes()));
-        ShardHost host = served.shards();
-        if (host != null && host.isSharded()) {
-            metrics.addAll(
-                    ShardMetrics.collect(served, resources, load.get().windows().getFirst()));
-            bytesInFlight = replicas.getFirst().nodeBytesInFlight();
-        }
+        long bytesInFlight = admin.status().sharded()
+                ? replicas.getFirst().nodeBytesInFlight()
+                : sums.root().sequencer().bytesInFlight();
         metrics.addAll(SequencerMetrics.collect(sums, bytesInFlight));
         return metrics;
     }

@@ -27,17 +27,23 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The metrics of the shards on this node. A cluster without shards has none. */
-final class ShardMetrics {
+public final class ShardMetrics {
 
     private ShardMetrics() {}
 
-    /** @param load the short window of this node */
-    static List<MetricSnapshot> collect(ServedStore served, NodeResources resources, TopLoad.Window load) {
+    /** @param busiest returns the load of this node */
+    public static List<MetricSnapshot> collect(ServedStore served, Supplier<TopLoad> busiest) {
+        ShardHost host = served.shards();
+        if (host == null || !host.isSharded()) {
+            return List.of();
+        }
         Shards shards = Shards.of(served);
+        NodeResources resources = served.replica().store().state().resources();
         List<ReplicaReport> reports = shards.host().reports();
         return Stream.of(
                         state(shards.map().shards().size(), shards.host(), reports, resources),
@@ -46,7 +52,7 @@ final class ShardMetrics {
                                 shards.map().catalogue().runningJobs(),
                                 shards.environment().wallClock().instant()),
                         merges(shards),
-                        load(load, shards.map()))
+                        load(busiest.get().windows().getFirst(), shards.map()))
                 .flatMap(List::stream)
                 .toList();
     }

@@ -13,7 +13,6 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
-import dev.varve.sharding.Shards;
 import dev.varve.storage.Health;
 import dev.varve.storage.LogStats;
 import dev.varve.storage.Store;
@@ -35,7 +34,6 @@ public final class ClusterAdmin {
     private final Questions questions;
     private final LibraryAdmin libraries;
     private final KeyEventsAdmin keyEvents;
-    private final ShardControl control;
     private final ShardComparisons comparisons;
 
     public ClusterAdmin(ServedStore served, AuditLog audit) {
@@ -44,7 +42,6 @@ public final class ClusterAdmin {
         this.questions = new Questions(served);
         this.libraries = new LibraryAdmin(served, audit);
         this.keyEvents = new KeyEventsAdmin(served, audit);
-        this.control = new ShardControl(Shards.of(served), audit);
         this.comparisons = new ShardComparisons(served);
     }
 
@@ -54,11 +51,6 @@ public final class ClusterAdmin {
     public ClusterStatus status() {
         ShardHost host = served.shards();
         return Statuses.of(served.view(), host != null && host.isSharded());
-    }
-
-    /** Lists and changes the shards. */
-    public ShardControl shards() {
-        return control;
     }
 
     /**

@@ -50,7 +50,7 @@ public final class ShardControl {
     /** The result or the plan of a recovery, with the copies of the replicas that it changes. */
     public record Recovered<T>(T result, List<RecoveryCopy> copies) {}
 
-    ShardControl(Shards shards, AuditLog audit) {
+    public ShardControl(Shards shards, AuditLog audit) {
         this.shards = shards;
         this.audit = audit;
     }
