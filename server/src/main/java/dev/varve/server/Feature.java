@@ -17,6 +17,13 @@ public interface Feature extends AutoCloseable {
     List<Endpoint> routes();
 
     /**
+     * Opens the feature's own ports. The HTTP port is bound but accepts no connection yet, and the store is not open.
+     *
+     * @throws StartupException if a port cannot be opened
+     */
+    default void listen(Node node) {}
+
+    /**
      * Starts the feature's services, and adds its messages, metrics, checks and periodic tasks. The store is open, but
      * no client is served yet.
      */

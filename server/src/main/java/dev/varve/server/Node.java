@@ -3,7 +3,6 @@ package dev.varve.server;
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.checks.Checks;
-import dev.varve.server.findings.Findings;
 import dev.varve.server.http.Endpoints;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
@@ -38,6 +37,7 @@ import dev.varve.storage.io.Environment;
 import io.netty.handler.ssl.SslContext;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -61,10 +61,10 @@ public final class Node {
     private final Scripts scripts;
     private final List<Feature> features;
     private final List<Checks> checks = new CopyOnWriteArrayList<>();
+    private final LogSyncMetrics syncs = new LogSyncMetrics();
     private final EventLoops loops;
     private final HttpListener http;
     private final @Nullable RespListener resp;
-    private final InsightParts insight = new InsightParts();
 
     /** Null until the store is open. */
     private volatile @Nullable OpenStore open;
@@ -135,8 +135,9 @@ public final class Node {
             if (resp != null) {
                 http.setRespAddress(resp.advertised());
             }
+            features.forEach(feature -> feature.listen(this));
         } catch (Throwable e) {
-            loops.close();
+            close();
             throw e;
         }
     }
@@ -173,7 +174,6 @@ public final class Node {
      * @param more metrics besides those of the ports and the store
      */
     void serve(ServedStore served, Journal journal, @Nullable String adminSecret, List<Gauge> more) {
-        LogSyncMetrics syncs = new LogSyncMetrics();
         served.addListener(syncs);
         loops.network().traffic().serve(served);
         ShardLogs logs = new ShardLogs(served, pool, environment.allocator());
@@ -192,9 +192,6 @@ public final class Node {
         ScriptExchange exchange =
                 ScriptExchange.of(scripts.shared(), served, admin.questions(), environment.allocator());
         loops.repeat(exchange::catchUp, ScriptExchange.LOOK_MILLIS);
-        Findings findings =
-                new Findings(served, admin, checks, insight.checks(), insight::failures, options, environment);
-        loops.repeat(() -> findings.sample(() -> Totals.of(loops.metrics(), syncs)), Findings.SAMPLE_MILLIS);
         ShardReads reads = new ShardReads(
                 served, pool, options.readThreads(), loops.network().memory().large());
         reads.answerOthers(scripts, audit);
@@ -212,8 +209,6 @@ public final class Node {
                 audit,
                 new MetricsPage(
                         served, admin, syncs, environment.allocator(), loops.metrics(), gauges(watches, waits, more)),
-                insight.start(served, reads, admin.questions(), loops, syncs, this::freeBytes, environment),
-                findings,
                 new AtomicLong());
         open = new OpenStore(served, reads, present);
         features.forEach(feature -> feature.start(this));
@@ -251,7 +246,8 @@ public final class Node {
         return gauges;
     }
 
-    private long freeBytes() {
+    /** Returns the free space of the disk with the data. */
+    public long freeBytes() {
         return options.data().toFile().getUsableSpace();
     }
 
@@ -294,12 +290,22 @@ public final class Node {
         checks.add(added);
     }
 
+    /** The checks of all features. The list follows later additions. */
+    public List<Checks> checks() {
+        return Collections.unmodifiableList(checks);
+    }
+
+    /** Returns the counts of the requests and fsyncs since the start. */
+    public Totals totals() {
+        return Totals.of(loops.metrics(), syncs);
+    }
+
     /** The threads and the timer of the ports. */
     public EventLoops loops() {
         return loops;
     }
 
-    HttpListener http() {
+    public HttpListener http() {
         return http;
     }
 
@@ -312,7 +318,6 @@ public final class Node {
     /** Closes the ports with their remaining connections, and then the features and the services. */
     void close() {
         loops.close();
-        insight.close();
         features.forEach(Feature::close);
         OpenStore present = open;
         if (present != null) {

@@ -155,7 +155,7 @@ public final class VarveServer implements AutoCloseable {
         ServedStore served = null;
         try {
             ReadPool pool = new ReadPool(sharedReads, shardWaits, options.maxQueuedReads());
-            ports = new Node(options, environment, pool, redis, features(), certificates.http());
+            ports = new Node(options, environment, pool, redis, features(options), certificates.http());
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
@@ -189,8 +189,9 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** Returns the features of a new server, in the order of their start and of their findings. */
-    static List<Feature> features() {
-        return List.of(new ShardFeature(), new BackupFeature(), new QuotaFeature());
+    static List<Feature> features(ServerOptions options) {
+        return List.of(
+                new ShardFeature(), new BackupFeature(), new QuotaFeature(), new InsightFeature(options.insight()));
     }
 
     /** Creates the allocator of this node. The largest value must fit, even if the heap is too small. */

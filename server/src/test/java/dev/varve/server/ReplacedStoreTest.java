@@ -60,7 +60,7 @@ class ReplacedStoreTest {
                 Environment.system(),
                 pool,
                 VarveServer.scripts(options, Environment.system()),
-                VarveServer.features(),
+                VarveServer.features(options),
                 null);
         ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         return ports;

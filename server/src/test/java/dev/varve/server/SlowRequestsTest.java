@@ -64,7 +64,7 @@ class SlowRequestsTest {
                 environment,
                 new ReadPool(reads, 100),
                 VarveServer.scripts(options, environment),
-                VarveServer.features(),
+                VarveServer.features(options),
                 null);
         ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }

@@ -58,7 +58,7 @@ class StatusJsonTest {
                 Environment.system(),
                 new ReadPool(reads, 10),
                 VarveServer.scripts(options, Environment.system()),
-                VarveServer.features(),
+                VarveServer.features(options),
                 null);
         ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         client = new RawClient(ports.http().address());

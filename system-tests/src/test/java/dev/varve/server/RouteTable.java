@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import java.nio.file.Path;
 import java.util.List;
 
 /** Shows the server's table of routes to tests of other packages. */
@@ -9,7 +10,10 @@ public final class RouteTable {
 
     /** Returns each method with its path, such as {@code GET /v1/key}. */
     public static List<String> entries() {
-        return Node.routes(VarveServer.features()).all().stream()
+        return Node.routes(VarveServer.features(
+                        ServerOptions.builder(Path.of("unused")).build()))
+                .all()
+                .stream()
                 .flatMap(endpoint -> endpoint.methods().stream().map(method -> method + " " + endpoint.path()))
                 .toList();
     }

@@ -169,16 +169,6 @@ public final class Findings {
         return result;
     }
 
-    /** Returns what to do if too few voters work to elect a leader; otherwise null. Never blocks. */
-    public @Nullable String remedyForLostMajority() {
-        try {
-            ClusterStatus status = admin.status();
-            return RootOutage.lacksMajority(status) ? RootOutage.remedy(status) : null;
-        } catch (StoreException e) { // The store is being replaced.
-            return null;
-        }
-    }
-
     private static ServiceException known(Throwable failure) {
         Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
         if (cause instanceof TimeoutException) {

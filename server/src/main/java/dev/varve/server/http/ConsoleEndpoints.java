@@ -2,7 +2,6 @@ package dev.varve.server.http;
 
 import dev.varve.console.ConsoleFile;
 import dev.varve.console.ConsoleFiles;
-import dev.varve.protocol.AcceptHeader;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.metrics.OperationKind;
@@ -12,18 +11,12 @@ import dev.varve.service.Permission;
  * Serves the static files of the console. They hold no data, so they need no secret, and are served before the store is
  * open. Redirects are relative, so the console also works under a path that a proxy adds.
  */
-final class ConsoleEndpoints {
+public final class ConsoleEndpoints {
 
-    private static final String ROOT = "/console";
-    private static final String DIRECTORY = ROOT + "/";
+    /** The address of the console, relative to {@code /}. */
+    public static final String LOCATION = "console/";
 
-    /** The endpoint of every path that {@link #covers} accepts. */
-    static final Endpoint FILES = Endpoint.read(DIRECTORY, Permission.NONE, OperationKind.OTHER, parameters -> {
-                RequestHead head = parameters.head();
-                return (connection, request, body) -> serve(connection, request, head);
-            })
-            .withoutStore()
-            .conditional();
+    private static final String DIRECTORY = "/" + LOCATION;
 
     /**
      * Allows only the console's own files and requests to this server. Images of stored values are blobs. Trusted Types
@@ -36,9 +29,6 @@ final class ConsoleEndpoints {
     private static final String PROTECTION = "Content-Security-Policy: " + POLICY + "\r\n"
             + "X-Content-Type-Options: nosniff\r\n"
             + "Referrer-Policy: same-origin\r\n";
-
-    /** Up to Java 18, {@code HttpURLConnection} asks for HTML by default. Only its {@code Accept} has this range. */
-    private static final String OLD_JAVA = "*; q=.2";
 
     private static final byte[] NO_BODY = new byte[0];
 
@@ -55,29 +45,25 @@ final class ConsoleEndpoints {
 
     private ConsoleEndpoints() {}
 
-    /** Returns whether the path belongs to the console. */
-    static boolean covers(String path) {
-        return path.equals(ROOT) || path.startsWith(DIRECTORY);
-    }
-
-    /** Returns whether a browser sent the request to show the answer as a page. */
-    static boolean isFromBrowser(Request request) {
-        String accept = request.accept();
-        return accept != null && AcceptHeader.names(accept, "text/html") && !accept.contains(OLD_JAVA);
-    }
-
-    /** Redirects a request for {@code /} or {@code /console} to the console. */
-    static void redirect(HttpConnection connection, Request request) {
-        send(connection, request, 302, "Location: console/\r\n", NO_BODY);
+    /**
+     * Returns the endpoint of all files.
+     *
+     * @param isOn false to answer that the console is turned off
+     */
+    public static Endpoint files(boolean isOn) {
+        return Endpoint.read(DIRECTORY, Permission.NONE, OperationKind.OTHER, parameters -> {
+                    RequestHead head = parameters.head();
+                    return isOn
+                            ? (connection, request, body) -> serve(connection, request, head)
+                            : (connection, request, body) -> connection.fail(request, OFF);
+                })
+                .withoutStore()
+                .conditional();
     }
 
     private static void serve(HttpConnection connection, Request request, RequestHead head) {
-        if (!connection.server().console()) {
-            connection.fail(request, OFF);
-            return;
-        }
-        if (head.path().equals(ROOT)) {
-            redirect(connection, request);
+        if (!head.path().startsWith(DIRECTORY)) { // The slash is missing.
+            connection.redirect(request, LOCATION);
             return;
         }
         String name = head.path().substring(DIRECTORY.length());
@@ -93,16 +79,9 @@ final class ConsoleEndpoints {
         // A 304 has the policy too, since an upgrade may change the policy and leave the file as it is.
         String headers = "ETag: \"" + file.tag() + "\"\r\n" + PROTECTION;
         if (head.conditions().holdsNoneMatch(file.tag())) {
-            send(connection, request, 200, headers + "Content-Type: " + file.mediaType() + "\r\n", file.bytes());
+            connection.revalidated(request, 200, headers + "Content-Type: " + file.mediaType() + "\r\n", file.bytes());
         } else {
-            send(connection, request, 304, headers, NO_BODY);
+            connection.revalidated(request, 304, headers, NO_BODY);
         }
-    }
-
-    private static void send(HttpConnection connection, Request request, int status, String headers, byte[] body) {
-        AnswerWriter answers = connection.answers();
-        boolean close = connection.closesAfterThis();
-        connection.send(
-                request, answers.revalidated(connection.channel().alloc(), request, close, status, headers, body));
     }
 }

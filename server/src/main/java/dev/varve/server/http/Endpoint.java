@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * One entry of the {@linkplain Endpoints table of routes}.
  *
- * @param path the path, which may have variable parts, written as <code>{id}</code>
+ * @param path the path, which may have variable parts, written as <code>{id}</code>. A path that ends with a slash
+ *     is a {@linkplain #isDirectory directory}
  * @param methods the methods. {@code HEAD} is answered like {@code GET}, without the body
  * @param permission the right that the sender needs. If it is {@code NONE}, a wrong secret is no error
  * @param kind the kind of operation, for the metrics
@@ -129,6 +130,14 @@ public record Endpoint(
                 false,
                 List.of(QueryParameters.TIMEOUT),
                 parser);
+    }
+
+    /**
+     * Returns whether the endpoint serves files. It then takes all paths that begin with its own, and that one without
+     * its slash. Files are not part of the API, so the list of routes lacks them.
+     */
+    boolean isDirectory() {
+        return path.length() > 1 && path.endsWith("/");
     }
 
     /** Returns a copy of this endpoint that also answers while the store is not open yet. */

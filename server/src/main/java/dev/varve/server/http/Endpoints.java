@@ -27,8 +27,7 @@ public final class Endpoints {
     /** The resources whose path has a variable part. */
     private final List<Resource> variableResources;
 
-    /** The files of the console. They are not part of the API, so the table does not list them. */
-    private static final Resource CONSOLE = resource(ConsoleEndpoints.FILES.path(), List.of(ConsoleEndpoints.FILES));
+    private final List<Resource> directories;
 
     /**
      * The endpoints of one path.
@@ -73,12 +72,16 @@ public final class Endpoints {
                         BatchEndpoint.ENDPOINTS,
                         WatchHandler.ENDPOINTS,
                         ClusterEndpoints.ENDPOINTS,
-                        InsightEndpoints.ENDPOINTS,
                         EventEndpoints.ENDPOINTS,
                         UserEndpoints.ENDPOINTS,
                         ofFeatures,
                         ServerEndpoints.ENDPOINTS)
                 .flatMap(List::stream)
+                .filter(endpoint -> !endpoint.isDirectory())
+                .toList();
+        directories = ofFeatures.stream()
+                .filter(Endpoint::isDirectory)
+                .map(endpoint -> resource(endpoint.path(), List.of(endpoint)))
                 .toList();
         resources = resources(all);
         variableResources = resources.values().stream()
@@ -99,7 +102,10 @@ public final class Endpoints {
                     return each;
                 }
             }
-            return ConsoleEndpoints.covers(path) ? CONSOLE : null;
+            return directories.stream()
+                    .filter(each -> (path + "/").startsWith(each.path()))
+                    .findFirst()
+                    .orElse(null);
         }
         return resource;
     }

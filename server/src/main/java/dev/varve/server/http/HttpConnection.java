@@ -235,6 +235,20 @@ final class HttpConnection extends Connection {
         send(request, answers.page(channel().alloc(), request, closesAfterThis(), 200, mediaType, body));
     }
 
+    /**
+     * Sends an answer that a cache may keep, but must revalidate.
+     *
+     * @param headers further header lines, each with its end
+     */
+    void revalidated(Request request, int status, String headers, byte[] body) {
+        send(request, answers.revalidated(channel().alloc(), request, closesAfterThis(), status, headers, body));
+    }
+
+    /** Sends a redirect. A relative location also works under a path that a proxy adds. */
+    void redirect(Request request, String location) {
+        revalidated(request, 302, "Location: " + location + "\r\n", new byte[0]);
+    }
+
     /** Answers with the methods of the path. */
     static void options(HttpConnection connection, Request request, byte[] body) {
         connection.send(

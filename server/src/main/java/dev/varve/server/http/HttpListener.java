@@ -57,13 +57,7 @@ public final class HttpListener {
             InstantSource wallClock) {
         this.options = options;
         listened = address;
-        server = new ServerContext(
-                routes,
-                limits,
-                reads,
-                loops.network(),
-                security,
-                options.insight().console());
+        server = new ServerContext(routes, limits, reads, loops.network(), security);
         for (EventLoopContext loop : loops.all()) {
             HeadWriter writer = new HeadWriter();
             writer.setTime(wallClock.millis());
@@ -102,6 +96,11 @@ public final class HttpListener {
     /** Makes {@code /readyz} answer 503 while the server warms up. Requests are served all the same. */
     public void setWarmingUp(boolean warmingUp) {
         server.setWarmingUp(warmingUp);
+    }
+
+    /** Redirects browsers that ask for {@code /} to a relative location. */
+    public void sendBrowsersTo(String location) {
+        server.setBrowserPage(location);
     }
 
     /** Sets what {@code /v1/resp} answers. */

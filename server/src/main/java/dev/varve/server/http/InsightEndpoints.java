@@ -12,6 +12,7 @@ import static dev.varve.protocol.QueryParameters.TIMEOUT;
 
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.Routes;
+import dev.varve.server.findings.Findings;
 import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
@@ -19,17 +20,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.function.Supplier;
 
 /** The routes that tell what the nodes do: history, slow requests, load, space and findings. */
-final class InsightEndpoints {
-
-    static final List<Endpoint> ENDPOINTS = List.of(
-            endpoint(Routes.HISTORY, InsightEndpoints::history).only(NODES, PERIOD, AFTER, TIMEOUT),
-            endpoint(Routes.SLOW, InsightEndpoints::slow).only(NODES, LIMIT, TIMEOUT),
-            endpoint(Routes.TOP, InsightEndpoints::top).only(NODES, TIMEOUT),
-            endpoint(Routes.USAGE, InsightEndpoints::usage)
-                    .only(NODES, PREFIX, PREFIX64, SEPARATOR, SEPARATOR64, LIMIT, TIMEOUT),
-            endpoint(Routes.FINDINGS, InsightEndpoints::findings).only(NODES, TIMEOUT));
+public final class InsightEndpoints {
 
     private static final int SLOW_REQUESTS_MAX = 256;
     private static final int CHILDREN_DEFAULT = 100;
@@ -44,13 +38,31 @@ final class InsightEndpoints {
     /** Findings are short. As a small request, they do not wait for the memory of large ones. */
     private static final long FINDINGS_BYTES = 16 << 10;
 
-    private InsightEndpoints() {}
+    private final Supplier<Insight> reports;
+    private final Supplier<Findings> findings;
+
+    /** The suppliers are called for each request, when the store is open. */
+    public InsightEndpoints(Supplier<Insight> reports, Supplier<Findings> findings) {
+        this.reports = reports;
+        this.findings = findings;
+    }
+
+    /** Returns the entries for the table of routes. */
+    public List<Endpoint> all() {
+        return List.of(
+                endpoint(Routes.HISTORY, this::history).only(NODES, PERIOD, AFTER, TIMEOUT),
+                endpoint(Routes.SLOW, this::slow).only(NODES, LIMIT, TIMEOUT),
+                endpoint(Routes.TOP, this::top).only(NODES, TIMEOUT),
+                endpoint(Routes.USAGE, this::usage)
+                        .only(NODES, PREFIX, PREFIX64, SEPARATOR, SEPARATOR64, LIMIT, TIMEOUT),
+                endpoint(Routes.FINDINGS, this::findings).only(NODES, TIMEOUT));
+    }
 
     private static Endpoint endpoint(String path, Endpoint.Parser parser) {
         return Endpoint.read(path, Permission.MONITOR, OperationKind.OTHER, parser);
     }
 
-    private static Endpoint.Handler history(Parameters parameters) {
+    private Endpoint.Handler history(Parameters parameters) {
         boolean all = parameters.allNodes();
         boolean ofDay = switch (parameters.optionalText(PERIOD)) {
             case "1d" -> true;
@@ -66,25 +78,25 @@ final class InsightEndpoints {
                 (insight, request) -> insight.history(all, ofDay, seconds));
     }
 
-    private static Endpoint.Handler slow(Parameters parameters) {
+    private Endpoint.Handler slow(Parameters parameters) {
         boolean all = parameters.allNodes();
         int limit = (int) Math.min(parameters.count(LIMIT), SLOW_REQUESTS_MAX);
         return handler(all, REPORT_BYTES, (insight, request) -> insight.slow(request.caller(), all, limit));
     }
 
-    private static Endpoint.Handler top(Parameters parameters) {
+    private Endpoint.Handler top(Parameters parameters) {
         boolean all = parameters.allNodes();
         return handler(all, REPORT_BYTES, (insight, request) -> insight.top(request.caller(), all));
     }
 
-    private static Endpoint.Handler usage(Parameters parameters) {
+    private Endpoint.Handler usage(Parameters parameters) {
         boolean all = parameters.allNodes();
         byte[] prefix = Objects.requireNonNullElse(parameters.query().unlessEmpty(PREFIX, PREFIX64), new byte[0]);
         byte[] separator = Objects.requireNonNullElse(parameters.query().optional(SEPARATOR, SEPARATOR64), new byte[0]);
         long asked = parameters.count(LIMIT);
         int limit = asked == Long.MAX_VALUE ? CHILDREN_DEFAULT : (int) Math.min(asked, CHILDREN_MAX);
         return (connection, request, body) -> {
-            Insight insight = connection.server().insight();
+            Insight insight = reports.get();
             ReportAnswer.send(
                     connection,
                     request,
@@ -100,24 +112,22 @@ final class InsightEndpoints {
         };
     }
 
-    private static Endpoint.Handler findings(Parameters parameters) {
+    private Endpoint.Handler findings(Parameters parameters) {
         boolean all = parameters.allNodes();
         return (connection, request, body) -> ReportAnswer.send(
                 connection,
                 request,
                 FINDINGS_BYTES,
-                () -> connection
-                        .server()
-                        .findings()
+                () -> findings.get()
                         .find(request.caller(), all)
                         .thenApply(report -> AnswerWriter.utf8(report.toJson())));
     }
 
     /** @param nodeBytes the memory for each node that is asked */
-    private static Endpoint.Handler handler(
+    private Endpoint.Handler handler(
             boolean allNodes, long nodeBytes, BiFunction<Insight, Request, CompletionStage<byte[]>> work) {
         return (connection, request, body) -> {
-            Insight insight = connection.server().insight();
+            Insight insight = reports.get();
             long bytes = nodeBytes * (allNodes ? insight.nodes() : 1);
             ReportAnswer.send(connection, request, bytes, () -> work.apply(insight, request));
         };

@@ -1,8 +1,6 @@
 package dev.varve.server.http;
 
 import dev.varve.protocol.ErrorCode;
-import dev.varve.server.findings.Findings;
-import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.net.NetworkContext;
 import dev.varve.server.net.PortContext;
@@ -26,32 +24,31 @@ final class ServerContext extends PortContext {
     private final Endpoints routes;
     private final ReadPool readPool;
     private final NetworkContext network;
-    private final boolean console;
     private volatile HostCheck hostCheck = HostCheck.NONE;
     private volatile boolean warmingUp;
+    private volatile @Nullable String browserPage;
     private volatile @Nullable String respAddress;
 
     ServerContext(
-            Endpoints routes,
-            SizeLimits limits,
-            ReadPool readPool,
-            NetworkContext network,
-            PortSecurity security,
-            boolean console) {
+            Endpoints routes, SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security) {
         super(limits, security);
         this.routes = routes;
         this.readPool = readPool;
         this.network = network;
-        this.console = console;
     }
 
     Endpoints routes() {
         return routes;
     }
 
-    /** Returns whether the console is served. */
-    boolean console() {
-        return console;
+    /** The location to which a browser that asks for {@code /} is redirected, or null. */
+    @Nullable
+    String browserPage() {
+        return browserPage;
+    }
+
+    void setBrowserPage(String location) {
+        browserPage = location;
     }
 
     /** Follows the changes of keys. The store must be open; see {@link #awaited}. */
@@ -89,16 +86,6 @@ final class ServerContext extends PortContext {
     /** Renders the metrics. The store must be open; see {@link #awaited}. */
     MetricsPage metrics() {
         return services().metrics();
-    }
-
-    /** Tells what the nodes do. The store must be open; see {@link #awaited}. */
-    Insight insight() {
-        return services().insight();
-    }
-
-    /** Looks for problems. The store must be open; see {@link #awaited}. */
-    Findings findings() {
-        return services().findings();
     }
 
     /** The leader, as returned by {@link ClusterAdmin#leader}; also null while the store is not open. */

@@ -1,8 +1,11 @@
 package dev.varve.server.http;
 
+import dev.varve.protocol.AcceptHeader;
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.RespStatus;
 import dev.varve.protocol.Routes;
+import dev.varve.server.findings.RootOutage;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Refusals;
@@ -39,6 +42,9 @@ final class ServerEndpoints {
 
     private static final Logger logger = LoggerFactory.getLogger(ServerEndpoints.class);
 
+    /** Up to Java 18, {@code HttpURLConnection} asks for HTML by default. Only its {@code Accept} has this range. */
+    private static final String OLD_JAVA = "*; q=.2";
+
     private static final byte[] WELCOME = AnswerWriter.utf8("""
         Varve: a durable, ordered key/value store.
           PUT    /v1/key?key=K         store the body under K
@@ -65,11 +71,18 @@ final class ServerEndpoints {
     }
 
     private static void welcome(HttpConnection connection, Request request, byte[] body) {
-        if (connection.server().console() && ConsoleEndpoints.isFromBrowser(request)) {
-            ConsoleEndpoints.redirect(connection, request);
+        String page = connection.server().browserPage();
+        if (page != null && isFromBrowser(request)) {
+            connection.redirect(request, page);
         } else {
             connection.page(request, AnswerWriter.TEXT, WELCOME);
         }
+    }
+
+    /** Returns whether a browser sent the request to show the answer as a page. */
+    private static boolean isFromBrowser(Request request) {
+        String accept = request.accept();
+        return accept != null && AcceptHeader.names(accept, "text/html") && !accept.contains(OLD_JAVA);
     }
 
     private static void openApi(HttpConnection connection, Request request, byte[] body) {
@@ -160,7 +173,13 @@ final class ServerEndpoints {
     }
 
     private static Problem notReady(String reason, ServerContext server) {
-        return Problems.notReady(reason, server.findings().remedyForLostMajority());
+        return Problems.notReady(reason, remedyForLostMajority(server));
+    }
+
+    /** Returns what to do if too few voters work to elect a leader; otherwise null. */
+    private static @Nullable String remedyForLostMajority(ServerContext server) {
+        ClusterStatus status = server.admin().statusIfOpen();
+        return status != null && RootOutage.lacksMajority(status) ? RootOutage.remedy(status) : null;
     }
 
     /**

@@ -1,7 +1,5 @@
 package dev.varve.server.net;
 
-import dev.varve.server.findings.Findings;
-import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.service.AuditLog;
 import dev.varve.service.admin.ClusterAdmin;
@@ -28,8 +26,6 @@ public record Services(
         Journal journal,
         AuditLog audit,
         MetricsPage metrics,
-        Insight insight,
-        Findings findings,
         AtomicLong evictedKeys) {
 
     /** Ends the services that have threads or files. Called when all connections are closed. */

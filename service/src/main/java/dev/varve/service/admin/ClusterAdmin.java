@@ -53,6 +53,15 @@ public final class ClusterAdmin {
         return Statuses.of(served.view(), host != null && host.isSharded());
     }
 
+    /** Like {@link #status}, but returns null while another store replaces this one. */
+    public @Nullable ClusterStatus statusIfOpen() {
+        try {
+            return status();
+        } catch (StoreException e) {
+            return null;
+        }
+    }
+
     /**
      * The leader as clients see it, {@code NAME=HOST:PORT} with its HTTP address; null if this node knows none.
      */

@@ -2,24 +2,23 @@ package dev.varve.server;
 
 import dev.varve.protocol.HistorySeries;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.server.findings.Findings;
+import dev.varve.server.http.ConsoleEndpoints;
+import dev.varve.server.http.Endpoint;
+import dev.varve.server.http.InsightEndpoints;
 import dev.varve.server.insight.HistoryRecorder;
 import dev.varve.server.insight.Insight;
 import dev.varve.server.insight.VitalsReader;
-import dev.varve.server.metrics.LogSyncMetrics;
-import dev.varve.server.metrics.LoopMetrics;
-import dev.varve.server.metrics.Totals;
-import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.NetworkContext;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
-import dev.varve.service.admin.Questions;
 import dev.varve.service.insight.SpaceCounter;
-import dev.varve.service.routing.ShardReads;
 import dev.varve.service.routing.ShardedSpace;
-import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.OwnedThread;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -27,9 +26,10 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
-/** Assembles the {@link Insight} of a server, and owns its threads. */
-final class InsightParts {
+/** Plugs the reports, the findings and the console into a node, and owns their threads. */
+public final class InsightFeature implements Feature {
 
     /** The most steps of reports that wait. Those of this node's clients are also bounded by their memory. */
     private static final int WAITING_MAX = 256;
@@ -47,6 +47,17 @@ final class InsightParts {
     /** A count of space keeps a processor busy for seconds, so it gives way to other requests. */
     private final ExecutorService counts = thread("varve-usage", OwnedThread::patiently);
 
+    private final boolean console;
+
+    /** Null until the start. */
+    private volatile @Nullable Insight insight;
+
+    private volatile @Nullable Findings findings;
+
+    public InsightFeature(InsightOptions options) {
+        console = options.console();
+    }
+
     /** Returns a thread that ends while it is not needed. */
     private static ExecutorService thread(String name, UnaryOperator<Runnable> priority) {
         return new ThreadPoolExecutor(
@@ -58,54 +69,66 @@ final class InsightParts {
                 work -> Thread.ofPlatform().name(name).daemon(true).unstarted(priority.apply(work)));
     }
 
-    /** The pool for the checks that make findings. */
-    ReadPool checks() {
-        return new ReadPool(checks, WAITING_MAX);
+    @Override
+    public List<Endpoint> routes() {
+        List<Endpoint> routes = new ArrayList<>(new InsightEndpoints(
+                        () -> Objects.requireNonNull(insight, "there is no store yet"),
+                        () -> Objects.requireNonNull(findings, "there is no store yet"))
+                .all());
+        routes.add(ConsoleEndpoints.files(console));
+        return routes;
     }
 
-    /** Returns how many requests a second have failed in the last seconds. */
-    double failures() {
-        return history.lastingRate(HistorySeries.ERRORS);
+    @Override
+    public void listen(Node node) {
+        if (console) {
+            node.http().sendBrowsersTo(ConsoleEndpoints.LOCATION);
+        }
     }
 
-    /**
-     * Starts to record the history, and to answer other nodes. Called once.
-     *
-     * @param freeBytes returns the free space of the disk with the data
-     */
-    Insight start(
-            ServedStore served,
-            ShardReads reads,
-            Questions questions,
-            EventLoops loops,
-            LogSyncMetrics syncs,
-            LongSupplier freeBytes,
-            Environment environment) {
-        NetworkContext network = loops.network();
-        List<LoopMetrics> metrics = loops.metrics();
+    /** Starts to record the history, and to answer other nodes. */
+    @Override
+    public void start(Node node) {
+        Findings started = new Findings(
+                node.served(),
+                node.services().admin(),
+                node.checks(),
+                new ReadPool(checks, WAITING_MAX),
+                () -> history.lastingRate(HistorySeries.ERRORS),
+                node.options(),
+                node.environment());
+        findings = started;
+        node.loops().repeat(() -> started.sample(node::totals), Findings.SAMPLE_MILLIS);
+        insight = startReports(node);
+    }
+
+    private Insight startReports(Node node) {
+        ServedStore served = node.served();
+        NetworkContext network = node.loops().network();
         Map<HistorySeries, LongSupplier> gauges = Map.of(
                 HistorySeries.CONNECTIONS, network::connections,
                 HistorySeries.REQUEST_BYTES, network.memory()::usedBytes,
-                HistorySeries.FREE_BYTES, freeBytes);
+                HistorySeries.FREE_BYTES, node::freeBytes);
         history.start(
-                new VitalsReader(served, network::now, () -> Totals.of(metrics, syncs), gauges),
-                environment.wallClock());
+                new VitalsReader(served, network::now, node::totals, gauges),
+                node.environment().wallClock());
         Insight.Sources sources = new Insight.Sources(
                 history,
                 network.traffic().slow()::report,
                 network.traffic().busiest()::report,
-                new ShardedSpace(reads, new SpaceCounter(served, new ReadPool(counts, WAITING_MAX))::count)::count);
+                new ShardedSpace(node.reads(), new SpaceCounter(served, new ReadPool(counts, WAITING_MAX))::count)
+                        ::count);
         ReadPool bounded = new ReadPool(reports, WAITING_MAX);
         Executor work = task -> {
             if (!bounded.begin(task)) {
                 throw new ServiceException(ServiceException.Kind.OVERLOADED, "too many reports are waiting");
             }
         };
-        return new Insight(served, questions, sources, work, network::now);
+        return new Insight(served, node.services().admin().questions(), sources, work, network::now);
     }
 
-    /** Stops the threads. Must be called before the store is closed. */
-    void close() {
+    @Override
+    public void close() {
         reports.shutdown();
         checks.shutdown();
         counts.shutdown();
