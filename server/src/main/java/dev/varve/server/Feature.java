@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.server.http.Endpoint;
 import java.util.List;
 
@@ -9,6 +10,19 @@ import java.util.List;
  * one feature after the other. An instance serves one node.
  */
 public interface Feature extends AutoCloseable {
+
+    /**
+     * Returns the decoder of the feature's operations, which other nodes forward to this one. Only one feature may have
+     * one, because an encoded operation does not name its feature.
+     */
+    default EncodedOperation.Decoder decoder() {
+        return EncodedOperation.Decoder.NONE;
+    }
+
+    /** Returns the stack that a thread needs to run those operations; 0 for the default of the JVM. */
+    default int stackBytes() {
+        return 0;
+    }
 
     /**
      * Returns the routes that the feature adds to the HTTP port. Their handlers run only after {@link #start}, except

@@ -1,6 +1,6 @@
 package dev.varve.server;
 
-import dev.varve.redis.script.Scripts;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.checks.Checks;
 import dev.varve.server.http.Endpoints;
@@ -9,29 +9,22 @@ import dev.varve.server.metrics.Gauge;
 import dev.varve.server.metrics.LogSyncMetrics;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.metrics.Totals;
-import dev.varve.server.metrics.WaitMetrics;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.NetworkContext;
+import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.server.net.Services;
-import dev.varve.server.resp.RespListener;
-import dev.varve.server.resp.ScriptKill;
 import dev.varve.service.AccessControl;
 import dev.varve.service.AuditLog;
-import dev.varve.service.NodeCursors;
 import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
-import dev.varve.service.admin.ScriptExchange;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.service.journal.Journal;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.routing.ShardReads;
-import dev.varve.service.waits.ClusterAudience;
-import dev.varve.service.waits.WaitingMemory;
-import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
 import dev.varve.storage.io.Environment;
 import io.netty.handler.ssl.SslContext;
@@ -42,7 +35,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -58,18 +51,19 @@ public final class Node {
     private final ServerOptions options;
     private final Environment environment;
     private final ReadPool pool;
-    private final Scripts scripts;
+    private final SizeLimits limits;
+    private final @Nullable Supplier<SslContext> tls;
     private final List<Feature> features;
     private final List<Checks> checks = new CopyOnWriteArrayList<>();
     private final LogSyncMetrics syncs = new LogSyncMetrics();
     private final EventLoops loops;
     private final HttpListener http;
-    private final @Nullable RespListener resp;
+    private final List<PortContext> featurePorts = new CopyOnWriteArrayList<>();
 
     /** Null until the store is open. */
     private volatile @Nullable OpenStore open;
 
-    private record OpenStore(ServedStore served, ShardReads reads, Services services) {}
+    private record OpenStore(ServedStore served, ShardReads reads, ShardLogs logs, Services services) {}
 
     /**
      * Binds the ports, before there is a store.
@@ -81,15 +75,14 @@ public final class Node {
             ServerOptions options,
             Environment environment,
             ReadPool pool,
-            Scripts scripts,
             List<Feature> features,
             @Nullable Supplier<SslContext> tls) {
         this.options = options;
         this.environment = environment;
         this.pool = pool;
-        this.scripts = scripts;
+        this.tls = tls;
         this.features = List.copyOf(features);
-        SizeLimits limits = SizeLimits.of(options.store(), options.valueLimits());
+        limits = SizeLimits.of(options.store(), options.valueLimits());
         NetworkContext network = new NetworkContext(
                 options.timeouts(),
                 new RequestMemory(
@@ -106,35 +99,15 @@ public final class Node {
                     "--http",
                     options.httpHost(),
                     options.httpPort(),
-                    address -> new HttpListener(
+                    (address, security) -> new HttpListener(
                             loops,
                             address,
-                            security(address, tls),
+                            security,
                             routes(features),
                             limits,
                             options,
                             pool,
                             environment.wallClock()));
-            ClusterSettings.Address redis = options.resp();
-            resp = redis == null
-                    ? null
-                    : bind(
-                            "--resp",
-                            redis.host(),
-                            redis.port(),
-                            address -> new RespListener(
-                                    loops,
-                                    address,
-                                    security(address, tls),
-                                    limits,
-                                    options,
-                                    scripts,
-                                    version(),
-                                    environment.wallClock(),
-                                    environment.random()));
-            if (resp != null) {
-                http.setRespAddress(resp.advertised());
-            }
             features.forEach(feature -> feature.listen(this));
         } catch (Throwable e) {
             close();
@@ -148,23 +121,41 @@ public final class Node {
                 features.stream().flatMap(feature -> feature.routes().stream()).toList());
     }
 
-    private <T> T bind(String option, String host, int port, Function<InetSocketAddress, T> listener) {
+    /** Returns the decoder of the one feature that has operations. */
+    static EncodedOperation.Decoder decoder(List<Feature> features) {
+        return features.stream()
+                .map(Feature::decoder)
+                .filter(decoder -> decoder != EncodedOperation.Decoder.NONE)
+                .reduce((_, _) -> {
+                    throw new IllegalArgumentException("two features have a decoder of operations");
+                })
+                .orElse(EncodedOperation.Decoder.NONE);
+    }
+
+    /**
+     * Checks the address of a port for clients, and lets a listener bind it.
+     *
+     * @param option the option that sets the address, for messages
+     * @throws StartupException if the address is refused, or the listener fails
+     */
+    public <T> T bind(String option, String host, int port, BiFunction<InetSocketAddress, PortSecurity, T> listener) {
         InetSocketAddress address = StartupChecks.clientAddress(options, option, host, port);
         try {
-            return listener.apply(address);
+            return listener.apply(address, security(address));
         } catch (Throwable e) {
             throw StartupChecks.portFailure(option, host + ":" + port, e);
         }
     }
 
-    private PortSecurity security(InetSocketAddress address, @Nullable Supplier<SslContext> tls) {
+    private PortSecurity security(InetSocketAddress address) {
         boolean takesPlain = tls == null || options.insecure();
         return new PortSecurity(
                 tls, takesPlain, !takesPlain && !address.getAddress().isLoopbackAddress());
     }
 
-    private static String version() {
-        return Objects.requireNonNullElse(Node.class.getPackage().getImplementationVersion(), "unpackaged");
+    /** Adds a port of a feature. It gets the store when all features have started. */
+    public void addPort(PortContext port) {
+        featurePorts.add(port);
     }
 
     /**
@@ -179,46 +170,32 @@ public final class Node {
         ShardLogs logs = new ShardLogs(served, pool, environment.allocator());
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         ClusterAdmin admin = new ClusterAdmin(served, audit);
-        Waits waits = Waits.of(
-                logs,
-                audit,
-                admin.questions(),
-                new WaitingMemory(loops.network().memory().large()),
-                options.respOptions().databases());
-        scripts.node().setAudience(ClusterAudience.of(waits.channels(), served, admin.questions(), pool));
-        scripts.node().setCursors(new NodeCursors(served));
-        scripts.functions().setLibraries(admin.libraries()::known);
-        ScriptKill.answer(admin.questions(), scripts);
-        ScriptExchange exchange =
-                ScriptExchange.of(scripts.shared(), served, admin.questions(), environment.allocator());
-        loops.repeat(exchange::catchUp, ScriptExchange.LOOK_MILLIS);
         ShardReads reads = new ShardReads(
                 served, pool, options.readThreads(), loops.network().memory().large());
-        reads.answerOthers(scripts, audit);
-        scripts.node().setStretches(reads.stretches());
+        reads.answerOthers(decoder(features), audit);
         KeyValueService keys = new KeyValueService(reads);
         Watches watches = new Watches(logs, keys);
         Services present = new Services(
                 keys,
                 watches,
-                waits,
                 admin,
-                exchange,
                 new UserAdmin(served, audit, environment.random()),
                 journal,
                 audit,
-                new MetricsPage(
-                        served, admin, syncs, environment.allocator(), loops.metrics(), gauges(watches, waits, more)),
+                new MetricsPage(served, admin, syncs, environment.allocator(), loops.metrics(), gauges(watches, more)),
                 new AtomicLong());
-        open = new OpenStore(served, reads, present);
+        open = new OpenStore(served, reads, logs, present);
         features.forEach(feature -> feature.start(this));
         journal.start(served, admin.questions());
         boolean closed = options.closedWithoutUsers();
         AccessControl access = new AccessControl(served, audit, adminSecret, http.requiresSecret(), closed);
         loops.network().connectionLimit().setHasUsers(() -> !access.ignoresSecrets());
         http.serve(present, access);
-        if (resp != null) {
-            resp.serve(present, new AccessControl(served, audit, adminSecret, resp.requiresSecret(), closed));
+        for (PortContext port : featurePorts) {
+            port.serve(
+                    present,
+                    new AccessControl(
+                            served, audit, adminSecret, port.security().requiresSecret(), closed));
         }
         loops.repeat(audit::writeDue, AUDIT_MILLIS);
         ServerOptions.FirstAdministrator first = options.firstAdministrator();
@@ -227,7 +204,7 @@ public final class Node {
         }
     }
 
-    private List<Gauge> gauges(Watches watches, Waits waits, List<Gauge> more) {
+    private List<Gauge> gauges(Watches watches, List<Gauge> more) {
         List<Gauge> gauges = new ArrayList<>();
         gauges.add(new Gauge(
                 "varve_disk_free_bytes",
@@ -242,7 +219,6 @@ public final class Node {
                 "varve_watches_behind",
                 "Open watches that read the log by themselves, because their clients are slow or have just begun.",
                 watches::behind));
-        gauges.addAll(WaitMetrics.of(waits));
         return gauges;
     }
 
@@ -261,6 +237,11 @@ public final class Node {
         return environment;
     }
 
+    /** The maximum sizes of keys, values and writes. */
+    public SizeLimits limits() {
+        return limits;
+    }
+
     /** The threads for work that may need the disk. */
     public ReadPool pool() {
         return pool;
@@ -274,6 +255,11 @@ public final class Node {
     /** The access of reads to the replicas. The store must be open. */
     public ShardReads reads() {
         return open().reads();
+    }
+
+    /** The access of watches and other readers of changes to the logs. The store must be open. */
+    public ShardLogs logs() {
+        return open().logs();
     }
 
     /** The services of the core. The store must be open. */
@@ -307,12 +293,6 @@ public final class Node {
 
     public HttpListener http() {
         return http;
-    }
-
-    /** The port for Redis clients, or null. */
-    @Nullable
-    RespListener resp() {
-        return resp;
     }
 
     /** Closes the ports with their remaining connections, and then the features and the services. */

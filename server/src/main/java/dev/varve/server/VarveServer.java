@@ -3,8 +3,6 @@ package dev.varve.server;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
-import dev.varve.redis.RedisNode;
-import dev.varve.redis.script.Scripts;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.ClusterNode;
@@ -14,7 +12,6 @@ import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
 import dev.varve.server.net.EventLoops;
-import dev.varve.server.resp.RespListener;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;
 import dev.varve.sharding.Shards;
@@ -25,7 +22,6 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.OwnedFiles;
 import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -71,7 +67,7 @@ public final class VarveServer implements AutoCloseable {
     /** The threads for reads and writes that wait for other shards. Their users limit their number. */
     private final ExecutorService shardWaits;
 
-    private final Scripts scripts;
+    private final RedisFeature redis;
     private final Node ports;
     private final CertificateWatch certificates;
     private final @Nullable WarmUp warmUp;
@@ -82,7 +78,7 @@ public final class VarveServer implements AutoCloseable {
             ServedStore served,
             ExecutorService reads,
             ExecutorService shardWaits,
-            Scripts scripts,
+            RedisFeature redis,
             Node ports,
             CertificateWatch certificates,
             @Nullable WarmUp warmUp) {
@@ -90,7 +86,7 @@ public final class VarveServer implements AutoCloseable {
         this.served = served;
         this.reads = reads;
         this.shardWaits = shardWaits;
-        this.scripts = scripts;
+        this.redis = redis;
         this.ports = ports;
         this.certificates = certificates;
         this.warmUp = warmUp;
@@ -137,25 +133,31 @@ public final class VarveServer implements AutoCloseable {
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
-        Scripts redis = scripts(options, environment);
+        RedisFeature redis = new RedisFeature(options, environment);
+        List<Feature> features = features(options, redis);
+        int stackBytes = features.stream().mapToInt(Feature::stackBytes).max().orElse(0);
         OwnedFiles files = OwnedFiles.of(environment.files(), options.data());
         Journal journal = new Journal(environment.with(files), options.data(), options.nodeId());
         NodeProfile profile = new NodeProfile(
-                options.store().maxLevel(), certificates::inUse, redis, journal.events(), options.valueLimits());
+                options.store().maxLevel(),
+                certificates::inUse,
+                Node.decoder(features),
+                journal.events(),
+                options.valueLimits());
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         if (cluster != null && !options.electionTimeout().equals(ServerOptions.ELECTION_TIMEOUT_MIN)) {
             logger.info(
                     "The election timeout is {} ms", options.electionTimeout().toMillis());
         }
-        ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS);
+        ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS, stackBytes);
         ThreadShare share = new ThreadShare(options.readThreads());
         Executor sharedReads = task -> share.execute(reads, task);
-        ExecutorService shardWaits = Executors.newCachedThreadPool(newThreads("varve-shard-wait"));
+        ExecutorService shardWaits = Executors.newCachedThreadPool(newThreads("varve-shard-wait", stackBytes));
         Node ports = null;
         ServedStore served = null;
         try {
             ReadPool pool = new ReadPool(sharedReads, shardWaits, options.maxQueuedReads());
-            ports = new Node(options, environment, pool, redis, features(options), certificates.http());
+            ports = new Node(options, environment, pool, features, certificates.http());
             HttpListener http = ports.http();
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
@@ -189,9 +191,13 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** Returns the features of a new server, in the order of their start and of their findings. */
-    static List<Feature> features(ServerOptions options) {
+    static List<Feature> features(ServerOptions options, RedisFeature redis) {
         return List.of(
-                new ShardFeature(), new BackupFeature(), new QuotaFeature(), new InsightFeature(options.insight()));
+                redis,
+                new ShardFeature(),
+                new BackupFeature(),
+                new QuotaFeature(),
+                new InsightFeature(options.insight()));
     }
 
     /** Creates the allocator of this node. The largest value must fit, even if the heap is too small. */
@@ -203,22 +209,6 @@ public final class VarveServer implements AutoCloseable {
                 Math.max(heapBytes, leastBytes),
                 Allocator.sizeOf(largest) + RESERVE_MARGIN_BYTES,
                 task -> Thread.ofVirtual().name("varve-memory").start(task));
-    }
-
-    /** Creates what runs the Redis commands and the scripts of this node. */
-    static Scripts scripts(ServerOptions options, Environment environment) {
-        RespOptions resp = options.respOptions();
-        Scripts.Limits limits = new Scripts.Limits(
-                resp.scriptTimeLimit(),
-                resp.scriptMemoryBytes(),
-                options.readThreads(),
-                Runtime.getRuntime().maxMemory());
-        return new Scripts(
-                new RedisNode(),
-                limits,
-                environment.ticker()::nanos,
-                () -> ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime(),
-                line -> logger.info("{}", line));
     }
 
     /** Does the small periodic tasks now, and then until the ports are closed. */
@@ -270,8 +260,7 @@ public final class VarveServer implements AutoCloseable {
 
     /** The address of the port for Redis clients, or null. */
     public @Nullable InetSocketAddress respAddress() {
-        RespListener resp = ports.resp();
-        return resp == null ? null : resp.address();
+        return redis.address();
     }
 
     /** The store of this server. */
@@ -333,7 +322,6 @@ public final class VarveServer implements AutoCloseable {
         reads.shutdown();
         shardWaits.shutdown();
         ports.close();
-        scripts.stop();
         await(reads);
         await(shardWaits);
         served.close();
@@ -379,18 +367,18 @@ public final class VarveServer implements AutoCloseable {
         }
     }
 
-    private static ExecutorService readThreads(int count) {
+    private static ExecutorService readThreads(int count, int stackBytes) {
         ThreadPoolExecutor threads = new ThreadPoolExecutor(
-                count, count, 30, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), newThreads("varve-read"));
+                count, count, 30, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), newThreads("varve-read", stackBytes));
         threads.allowCoreThreadTimeOut(true);
         return threads;
     }
 
-    private static ThreadFactory newThreads(String name) {
+    private static ThreadFactory newThreads(String name, int stackBytes) {
         AtomicInteger number = new AtomicInteger();
         return work -> Thread.ofPlatform()
                 .name(name + "-" + number.incrementAndGet())
-                .stackSize(Scripts.STACK_BYTES)
+                .stackSize(stackBytes)
                 .daemon(true)
                 .unstarted(work);
     }

@@ -91,7 +91,7 @@ final class WarmUp implements AutoCloseable {
     private ServerOptions options() {
         return ServerOptions.builder(Path.of("/warm-up"))
                 .http("127.0.0.1", 0)
-                .resp(ports.resp() == null ? null : new ClusterSettings.Address("127.0.0.1", 0))
+                .resp(ports.options().resp() == null ? null : new ClusterSettings.Address("127.0.0.1", 0))
                 .store(StoreOptions.defaults().withMemory(MEMORY_BYTES))
                 .eventLoops(1)
                 .build();

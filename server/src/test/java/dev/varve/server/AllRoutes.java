@@ -1,12 +1,16 @@
 package dev.varve.server;
 
 import dev.varve.server.http.Endpoints;
+import dev.varve.storage.io.Environment;
 import java.nio.file.Path;
 
 /** The routes of a server with all features. */
 public final class AllRoutes {
-    public static final Endpoints TABLE = Node.routes(
-            VarveServer.features(ServerOptions.builder(Path.of("unused")).build()));
+    private static final ServerOptions OPTIONS =
+            ServerOptions.builder(Path.of("unused")).build();
+
+    public static final Endpoints TABLE =
+            Node.routes(VarveServer.features(OPTIONS, new RedisFeature(OPTIONS, Environment.system())));
 
     private AllRoutes() {}
 }

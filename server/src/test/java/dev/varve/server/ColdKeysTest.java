@@ -41,6 +41,7 @@ class ColdKeysTest {
 
     private StandaloneStore served;
     private Node ports;
+    private RedisFeature redisPort;
 
     @BeforeEach
     void start() {
@@ -53,13 +54,9 @@ class ColdKeysTest {
         Store store = Store.open(directory, options.store(), environment);
         store.put("key".getBytes(US_ASCII), VALUE.getBytes(US_ASCII));
         served = new StandaloneStore(store, "a", reads);
+        redisPort = new RedisFeature(options, environment);
         ports = new Node(
-                options,
-                environment,
-                new ReadPool(reads, 100),
-                VarveServer.scripts(options, environment),
-                VarveServer.features(options),
-                null);
+                options, environment, new ReadPool(reads, 100), VarveServer.features(options, redisPort), null);
         ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }
 
@@ -86,8 +83,7 @@ class ColdKeysTest {
     @ParameterizedTest
     @CsvSource({"0, loop", "1, loop;loop", "9, loop;loop;pool waits"})
     void aGet(int misses, String expected) throws IOException {
-        try (RawClient redis =
-                new RawClient(Objects.requireNonNull(ports.resp()).address())) {
+        try (RawClient redis = new RawClient(Objects.requireNonNull(redisPort.address()))) {
             miss(misses);
             redis.send("GET key\r\nPING\r\n");
             assertThat(List.of(redis.line(), redis.line(), redis.line())).containsExactly("$2000", VALUE, "+PONG");
@@ -108,8 +104,7 @@ class ColdKeysTest {
     @ParameterizedTest
     @CsvSource({"0, loop", "1, loop;loop", "9, loop;loop;pool;pool waits"})
     void aWriteThatNeedsTheValue(int misses, String expected) throws IOException {
-        try (RawClient redis =
-                new RawClient(Objects.requireNonNull(ports.resp()).address())) {
+        try (RawClient redis = new RawClient(Objects.requireNonNull(redisPort.address()))) {
             miss(misses);
             redis.send("APPEND key w\r\n");
             assertThat(redis.line()).isEqualTo(":2001");

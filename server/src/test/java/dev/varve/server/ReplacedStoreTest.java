@@ -59,8 +59,7 @@ class ReplacedStoreTest {
                 options,
                 Environment.system(),
                 pool,
-                VarveServer.scripts(options, Environment.system()),
-                VarveServer.features(options),
+                VarveServer.features(options, new RedisFeature(options, Environment.system())),
                 null);
         ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         return ports;

@@ -48,6 +48,7 @@ class SlowRequestsTest {
     private final List<RawClient> clients = new ArrayList<>();
     private StandaloneStore served;
     private Node ports;
+    private RedisFeature redisPort;
 
     @BeforeEach
     void start(@TempDir Path directory) {
@@ -59,13 +60,9 @@ class SlowRequestsTest {
         Environment gated = files.environment();
         Environment environment = new Environment(gated.files(), nanos::get, gated.wallClock(), gated.random());
         served = new StandaloneStore(Store.open(directory, options.store(), environment), "a", reads);
+        redisPort = new RedisFeature(options, environment);
         ports = new Node(
-                options,
-                environment,
-                new ReadPool(reads, 100),
-                VarveServer.scripts(options, environment),
-                VarveServer.features(options),
-                null);
+                options, environment, new ReadPool(reads, 100), VarveServer.features(options, redisPort), null);
         ports.serve(served, new Journal(environment, options.data(), null), null, List.of());
     }
 
@@ -196,7 +193,7 @@ class SlowRequestsTest {
         assertThat(http.answer().body()).hasSize(LARGE_BYTES);
         await(() -> slow().size() == 1);
 
-        RawClient redis = connect(Objects.requireNonNull(ports.resp()).address());
+        RawClient redis = connect(Objects.requireNonNull(redisPort.address()));
         redis.send("GET large\r\n");
         advanceWhenStalled(200);
         expect(redis, "$" + LARGE_BYTES);
@@ -464,7 +461,7 @@ class SlowRequestsTest {
     }
 
     private RawClient redis() throws IOException {
-        return keep(new RawClient(Objects.requireNonNull(ports.resp()).address()));
+        return keep(new RawClient(Objects.requireNonNull(redisPort.address())));
     }
 
     /** Connects a client whose socket takes little. */

@@ -57,8 +57,7 @@ class StatusJsonTest {
                 options,
                 Environment.system(),
                 new ReadPool(reads, 10),
-                VarveServer.scripts(options, Environment.system()),
-                VarveServer.features(options),
+                VarveServer.features(options, new RedisFeature(options, Environment.system())),
                 null);
         ports.serve(served, new Journal(Environment.system(), options.data(), null), null, List.of());
         client = new RawClient(ports.http().address());

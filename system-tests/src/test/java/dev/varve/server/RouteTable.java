@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.storage.io.Environment;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -10,8 +11,8 @@ public final class RouteTable {
 
     /** Returns each method with its path, such as {@code GET /v1/key}. */
     public static List<String> entries() {
-        return Node.routes(VarveServer.features(
-                        ServerOptions.builder(Path.of("unused")).build()))
+        ServerOptions options = ServerOptions.builder(Path.of("unused")).build();
+        return Node.routes(VarveServer.features(options, new RedisFeature(options, Environment.system())))
                 .all()
                 .stream()
                 .flatMap(endpoint -> endpoint.methods().stream().map(method -> method + " " + endpoint.path()))

@@ -16,12 +16,12 @@ import org.jspecify.annotations.Nullable;
  * Encodes the answers of the routes: it chooses the status and the headers of each. The head and a small body share one
  * buffer, and so usually one packet. Used only on one event loop.
  */
-final class AnswerWriter {
+public final class AnswerWriter {
 
     static final byte[] CONTINUE = ascii("HTTP/1.1 100 Continue\r\n\r\n");
 
-    static final String JSON = "application/json";
-    static final String TEXT = "text/plain; charset=utf-8";
+    public static final String JSON = "application/json";
+    public static final String TEXT = "text/plain; charset=utf-8";
 
     // Stored bytes are untrusted: a browser must not run them as a page of this server.
     private static final String UNTRUSTED_LINES =
@@ -306,7 +306,7 @@ final class AnswerWriter {
     }
 
     /** Encodes text as UTF-8. Null becomes empty. */
-    static byte[] utf8(@Nullable String text) {
+    public static byte[] utf8(@Nullable String text) {
         return (text == null ? "" : text).getBytes(StandardCharsets.UTF_8);
     }
 }

@@ -33,7 +33,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** One HTTP connection. It passes the requests from its {@link RequestReader} to their handlers. */
-final class HttpConnection extends Connection {
+public final class HttpConnection extends Connection {
 
     private final ServerContext server;
     private final AnswerWriter answers;
@@ -71,7 +71,7 @@ final class HttpConnection extends Connection {
         this.authentication = new Authentication(server, new RemoteClient(loop, channel));
     }
 
-    ServerContext server() {
+    public ServerContext server() {
         return server;
     }
 
@@ -158,7 +158,7 @@ final class HttpConnection extends Connection {
     // ---- Used by handlers ----
 
     /** The handler of reads. */
-    KeyHandler keys() {
+    public KeyHandler keys() {
         return keys;
     }
 
@@ -205,13 +205,13 @@ final class HttpConnection extends Connection {
     }
 
     /** Answers with an error. */
-    void fail(Request request, Problem problem) {
+    public void fail(Request request, Problem problem) {
         reader.releaseLease();
         answer(request, problem);
     }
 
     /** Answers with JSON. */
-    void json(Request request, byte[] body) {
+    public void json(Request request, byte[] body) {
         page(request, AnswerWriter.JSON, body);
     }
 
@@ -226,12 +226,12 @@ final class HttpConnection extends Connection {
     }
 
     /** Answers that something was done. */
-    void noContent(Request request) {
+    public void noContent(Request request) {
         send(request, answers.noContent(channel().alloc(), request, closesAfterThis()));
     }
 
     /** Answers with a page. */
-    void page(Request request, String mediaType, byte[] body) {
+    public void page(Request request, String mediaType, byte[] body) {
         send(request, answers.page(channel().alloc(), request, closesAfterThis(), 200, mediaType, body));
     }
 
@@ -240,12 +240,12 @@ final class HttpConnection extends Connection {
      *
      * @param headers further header lines, each with its end
      */
-    void revalidated(Request request, int status, String headers, byte[] body) {
+    public void revalidated(Request request, int status, String headers, byte[] body) {
         send(request, answers.revalidated(channel().alloc(), request, closesAfterThis(), status, headers, body));
     }
 
     /** Sends a redirect. A relative location also works under a path that a proxy adds. */
-    void redirect(Request request, String location) {
+    public void redirect(Request request, String location) {
         revalidated(request, 302, "Location: " + location + "\r\n", new byte[0]);
     }
 

@@ -103,11 +103,6 @@ public final class HttpListener {
         server.setBrowserPage(location);
     }
 
-    /** Sets what {@code /v1/resp} answers. */
-    public void setRespAddress(String address) {
-        server.setRespAddress(address);
-    }
-
     /** Returns whether requests without a secret have no rights, whatever the rights of {@code anonymous} are. */
     public boolean requiresSecret() {
         return server.security().requiresSecret();

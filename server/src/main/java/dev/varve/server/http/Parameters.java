@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * {@link ProblemException} if a required parameter is missing or a value is invalid. Remembers the keys that the
  * request names, for {@link #checkRights}. Not thread-safe.
  */
-final class Parameters {
+public final class Parameters {
 
     private static final int IDEMPOTENCY_KEY_CHARACTERS_MAX = 128;
 
@@ -58,12 +58,12 @@ final class Parameters {
         this.limits = limits;
     }
 
-    RequestHead head() {
+    public RequestHead head() {
         return head;
     }
 
     /** Returns whether the request has {@code nodes=all}. */
-    boolean allNodes() {
+    public boolean allNodes() {
         String nodes = optionalText(QueryParameters.NODES);
         if (nodes != null && !nodes.equals("all")) {
             throw unknownValue(QueryParameters.NODES, "Give nodes=all, or leave it out for this node alone.");
@@ -72,12 +72,12 @@ final class Parameters {
     }
 
     /** Returns the refusal of a query parameter that has none of its few possible values. */
-    static ProblemException unknownValue(String name, String remedy) {
+    public static ProblemException unknownValue(String name, String remedy) {
         return new ProblemException(
                 ErrorCode.MALFORMED_PARAMETER, "The query parameter \"" + name + "\" has an unknown value.", remedy);
     }
 
-    QueryParameters query() {
+    public QueryParameters query() {
         return query;
     }
 
@@ -103,7 +103,7 @@ final class Parameters {
     }
 
     /** A variable part of the path. */
-    String variable(int index) {
+    public String variable(int index) {
         return Objects.requireNonNull(resource.variables(head.path()), "the path is one of the resource")
                 .get(index);
     }
@@ -120,7 +120,7 @@ final class Parameters {
     }
 
     /** An optional key or prefix that is neither read nor written, so that it needs no right. */
-    byte @Nullable [] boundary(String name, String name64) {
+    public byte @Nullable [] boundary(String name, String name64) {
         byte[] parsed = query.optional(name, name64);
         if (parsed != null && parsed.length > limits.keyBytesMax()) {
             throw Limits.keyTooLarge(parsed.length, limits);
@@ -231,19 +231,18 @@ final class Parameters {
     }
 
     /** A required parameter, as text. */
-    String text(String name) {
+    public String text(String name) {
         return new String(query.required(name), StandardCharsets.UTF_8);
     }
 
     /** An optional parameter, as text; null if it is missing. */
-    @Nullable
-    String optionalText(String name) {
+    public @Nullable String optionalText(String name) {
         byte[] text = query.optional(name);
         return text == null ? null : new String(text, StandardCharsets.UTF_8);
     }
 
     /** An optional parameter that is {@code true} or {@code false}; false if it is missing. */
-    boolean flag(String name) {
+    public boolean flag(String name) {
         String flag = query.optionalText(name);
         return flag != null && ParameterText.flag(name, flag);
     }
@@ -254,7 +253,7 @@ final class Parameters {
     }
 
     /** An optional number of entries; {@link Long#MAX_VALUE} if it is missing. */
-    long count(String name) {
+    public long count(String name) {
         String count = query.optionalText(name);
         return count == null ? Long.MAX_VALUE : ParameterText.count(name, count);
     }

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param key the key in the parameters, or the start of their range; null if there is none
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-record Request(
+public record Request(
         @Nullable Endpoint endpoint,
         Endpoint.@Nullable Handler handler,
         @Nullable String allow,
@@ -174,7 +174,7 @@ record Request(
     }
 
     /** Who sends the request, which was dispatched to a handler that needs a store. */
-    Caller caller() {
+    public Caller caller() {
         return Objects.requireNonNull(sender, "a request without a sender is not dispatched");
     }
 

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The state that all HTTP connections share. Thread-safe. */
-final class ServerContext extends PortContext {
+public final class ServerContext extends PortContext {
 
     private final Endpoints routes;
     private final ReadPool readPool;
@@ -27,7 +27,6 @@ final class ServerContext extends PortContext {
     private volatile HostCheck hostCheck = HostCheck.NONE;
     private volatile boolean warmingUp;
     private volatile @Nullable String browserPage;
-    private volatile @Nullable String respAddress;
 
     ServerContext(
             Endpoints routes, SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security) {
@@ -124,16 +123,6 @@ final class ServerContext extends PortContext {
 
     void setWarmingUp(boolean slow) {
         warmingUp = slow;
-    }
-
-    /** The address that this node advertises to Redis clients, or null. */
-    @Nullable
-    String respAddress() {
-        return respAddress;
-    }
-
-    void setRespAddress(String address) {
-        respAddress = address;
     }
 
     /** Sets the check as soon as the port is known. */

@@ -3,7 +3,6 @@ package dev.varve.server.http;
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Problem;
-import dev.varve.protocol.RespStatus;
 import dev.varve.protocol.Routes;
 import dev.varve.server.findings.RootOutage;
 import dev.varve.server.metrics.MetricsPage;
@@ -23,11 +22,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The routes for the state of this server: a welcome page, its Redis port, probes, and metrics. */
+/** The routes for the state of this server: a welcome page, probes, and metrics. */
 final class ServerEndpoints {
 
     static final List<Endpoint> ENDPOINTS = List.of(
-            Endpoint.read(Routes.RESP, Permission.ANY_USER, OperationKind.OTHER, parameters -> ServerEndpoints::resp),
             Endpoint.read("/", Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::welcome)
                     .withoutStore(),
             Endpoint.read(Routes.OPENAPI, Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::openApi)
@@ -102,15 +100,6 @@ final class ServerEndpoints {
                 throw new UncheckedIOException(e);
             }
         }
-    }
-
-    private static void resp(HttpConnection connection, Request request, byte[] body) {
-        ServerContext server = connection.server();
-        RespStatus status = new RespStatus(
-                server.respAddress(),
-                Long.toHexString(server.keys().incarnation()),
-                server.admin().libraries().count());
-        connection.json(request, AnswerWriter.utf8(status.toJson()));
     }
 
     private static void live(HttpConnection connection, Request request, byte[] body) {

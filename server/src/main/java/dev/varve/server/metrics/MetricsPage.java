@@ -69,6 +69,11 @@ public final class MetricsPage {
         ofFeatures.add(source);
     }
 
+    /** Adds gauges of a feature. */
+    public void addGauges(List<Gauge> added) {
+        add(() -> Snapshots.gauges(added));
+    }
+
     /** Collects and renders the metrics, in the format that the {@code Accept} header requests. */
     public Text text(@Nullable String accept) {
         ExpositionFormatWriter writer = writer(accept);

@@ -3,11 +3,9 @@ package dev.varve.server.net;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.service.AuditLog;
 import dev.varve.service.admin.ClusterAdmin;
-import dev.varve.service.admin.ScriptExchange;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.journal.Journal;
 import dev.varve.service.routing.KeyValueService;
-import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -19,9 +17,7 @@ import java.util.concurrent.atomic.AtomicLong;
 public record Services(
         KeyValueService keys,
         Watches watches,
-        Waits waits,
         ClusterAdmin admin,
-        ScriptExchange scripts,
         UserAdmin users,
         Journal journal,
         AuditLog audit,
@@ -31,7 +27,6 @@ public record Services(
     /** Ends the services that have threads or files. Called when all connections are closed. */
     public void close() {
         watches.close();
-        waits.close();
         journal.close();
         audit.close();
     }

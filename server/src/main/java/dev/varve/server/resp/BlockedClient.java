@@ -72,7 +72,7 @@ final class BlockedClient implements Waiter {
             if (connection.loop().network().draining()) {
                 throw stopping();
             }
-            wait = connection.server().services().waits().waiters().add(connection.tenant(), demand, this);
+            wait = connection.server().redis().waits().waiters().add(connection.tenant(), demand, this);
         } catch (CommandException e) {
             reply(out -> out.error(e.reply()));
             return;

@@ -94,7 +94,7 @@ final class ChannelCommands {
         String subcommand = arguments.text(1).toUpperCase(Locale.ROOT);
         SubscriptionKind kind =
                 subcommand.startsWith("SHARD") ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL;
-        ChannelCensus census = connection.server().services().waits().census();
+        ChannelCensus census = connection.server().redis().waits().census();
         List<byte[]> names = names(arguments, 2);
         switch (subcommand) {
             case "HELP" ->

@@ -146,7 +146,7 @@ final class Configuration {
                 Caller caller = connection.login().caller();
                 requireRight(connection, arguments);
                 Executor suspended = connection.suspend(Refusals.outcomeUnknown());
-                KeyEventsAdmin admin = connection.server().admin().keyEvents();
+                KeyEventsAdmin admin = connection.server().redis().keyEvents();
                 admin.change(
                         caller,
                         wanted,
@@ -168,7 +168,7 @@ final class Configuration {
         EventSetting only = arguments.size() == 4 && arguments.shown(2).equalsIgnoreCase(EVENTS)
                 ? EventSetting.parse(arguments.kept(3))
                 : null;
-        if (only == null || !connection.server().admin().keyEvents().needsOnlyWrite(caller, only)) {
+        if (only == null || !connection.server().redis().keyEvents().needsOnlyWrite(caller, only)) {
             caller.require(Permission.ADMIN);
         }
     }
@@ -201,7 +201,7 @@ final class Configuration {
         connection.login().caller().require(Permission.ADMIN);
         if (arguments.is(1, "SET")) {
             EventSetting wanted = wantedEvents(connection, arguments);
-            EventSetting present = server.admin().keyEvents().known();
+            EventSetting present = server.redis().keyEvents().known();
             if (wanted != null && !present.isEquivalent(wanted)) {
                 throw new CommandException(
                         "ERR CONFIG SET " + EVENTS + " cannot be part of a transaction. Send it alone");

@@ -72,7 +72,7 @@ final class FunctionCommands {
 
     /** Returns the reply from the libraries that this node knows, or null if the command changes them. */
     static @Nullable Consumer<ReplyWriter> withoutChange(RespConnection connection, Arguments arguments) {
-        Libraries libraries = connection.server().admin().libraries().known();
+        Libraries libraries = connection.server().redis().libraries().known();
         String trouble = libraries.trouble();
         if (arguments.is(1, "FLUSH")) {
             if (arguments.size() > 3) {

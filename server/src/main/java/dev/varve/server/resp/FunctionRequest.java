@@ -38,7 +38,7 @@ final class FunctionRequest extends PendingRead implements ResultsReader {
     FunctionRequest(RespConnection connection, Request request, Arguments arguments) {
         super(connection, request);
         this.arguments = arguments;
-        this.admin = connection.server().admin().libraries();
+        this.admin = connection.server().redis().libraries();
     }
 
     void start() {

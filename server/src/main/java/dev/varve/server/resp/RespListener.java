@@ -6,10 +6,10 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.net.EventLoopContext;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.Port;
+import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
-import dev.varve.server.net.Services;
-import dev.varve.service.AccessControl;
 import dev.varve.service.SizeLimits;
+import dev.varve.service.admin.ClusterAdmin;
 import io.netty.channel.socket.SocketChannel;
 import java.net.InetSocketAddress;
 import java.time.InstantSource;
@@ -24,7 +24,7 @@ public final class RespListener {
     private final Port port;
     private final String advertised;
 
-    /** Binds the port. Until {@link #serve} is called, commands follow {@link WhileLoading}. */
+    /** Binds the port. Until its {@link #context} serves a store, commands follow {@link WhileLoading}. */
     public RespListener(
             EventLoops loops,
             InetSocketAddress address,
@@ -51,15 +51,14 @@ public final class RespListener {
         accepted.pipeline().addLast(connection);
     }
 
-    /** Returns whether commands without a login have no rights, whatever the rights of {@code anonymous} are. */
-    public boolean requiresSecret() {
-        return server.security().requiresSecret();
+    /** The state that the connections of this port share. */
+    public PortContext context() {
+        return server;
     }
 
-    /** Starts to serve a store. */
-    public void serve(Services services, AccessControl access) {
-        server.join(services, advertised);
-        server.serve(services, access);
+    /** Prepares the port for a store. Must be called before its {@link #context} serves that store. */
+    public void join(ClusterAdmin admin, RedisServices services) {
+        server.join(admin, services, advertised);
     }
 
     /** The {@code host:port} that clients are told. */

@@ -10,7 +10,6 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.PortContext;
 import dev.varve.server.net.PortSecurity;
-import dev.varve.server.net.Services;
 import dev.varve.server.traffic.SlowLog;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
@@ -71,6 +70,9 @@ final class RespServer extends PortContext {
     /** Null until the store is open. */
     private volatile @Nullable Sentinel sentinel;
 
+    /** Null until the store is open. */
+    private volatile @Nullable RedisServices redis;
+
     /** @param version the version of this program */
     RespServer(
             EventLoops loops,
@@ -90,8 +92,8 @@ final class RespServer extends PortContext {
                 connectionsMax,
                 scripts,
                 slowLog(),
-                () -> admin().keyEvents(),
-                () -> services().waits().tracking());
+                () -> redis().keyEvents(),
+                () -> redis().waits().tracking());
         this.nodeCounts = new NodeCounts(loops.metrics(), loops.network().now());
         this.runId = runId(wallClock.instant(), loops.network().now());
         this.commandCounts = new CommandCounts(loops.metrics());
@@ -334,6 +336,11 @@ final class RespServer extends PortContext {
     }
 
     /** The store must be open. */
+    RedisServices redis() {
+        return Objects.requireNonNull(redis, "there is no store yet");
+    }
+
+    /** The store must be open. */
     Sentinel sentinel() {
         return Objects.requireNonNull(sentinel, "there is no store yet");
     }
@@ -345,16 +352,17 @@ final class RespServer extends PortContext {
     }
 
     /** Starts to follow the leader, and to answer the other nodes' questions about this port and its clients. */
-    void join(Services services, String address) {
+    void join(ClusterAdmin admin, RedisServices started, String address) {
+        redis = started;
         Sentinel following = new Sentinel(
                 options.sentinelName(),
                 address,
-                services.admin(),
+                admin,
                 message ->
-                        services.waits().channels().announce(SWITCH_MASTER, message.getBytes(StandardCharsets.UTF_8)));
+                        started.waits().channels().announce(SWITCH_MASTER, message.getBytes(StandardCharsets.UTF_8)));
         sentinel = following;
         loops.repeat(following::look, Sentinel.LOOK_MILLIS);
         loops.repeat(() -> nodeCounts.sample(loops.network().now()), NodeCounts.SAMPLE_MILLIS);
-        services.admin().questions().answer(Topic.CONNECTIONS, question -> Clients.answer(loops, question));
+        admin.questions().answer(Topic.CONNECTIONS, question -> Clients.answer(loops, question));
     }
 }

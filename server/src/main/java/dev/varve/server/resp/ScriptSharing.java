@@ -17,7 +17,7 @@ final class ScriptSharing {
     private ScriptSharing() {}
 
     private static ScriptExchange exchange(RespConnection connection) {
-        return connection.server().services().scripts();
+        return connection.server().redis().scripts();
     }
 
     static boolean isActive(RespConnection connection) {

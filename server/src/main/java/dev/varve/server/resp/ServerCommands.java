@@ -77,7 +77,7 @@ final class ServerCommands {
     }
 
     private static ShardCopies copies(RespConnection connection) {
-        return connection.server().services().waits().copies();
+        return connection.server().redis().waits().copies();
     }
 
     /** A transaction never waits. */

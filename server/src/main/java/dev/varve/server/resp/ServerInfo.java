@@ -198,9 +198,9 @@ final class ServerInfo {
         return lines(
                 "connected_clients:" + network.connections(),
                 "maxclients:" + server.connectionsMax(),
-                "blocked_clients:" + server.services().waits().waiters().count(),
-                "pubsub_clients:" + server.services().waits().channels().subscribers(),
-                "tracking_clients:" + server.services().waits().tracking().count(),
+                "blocked_clients:" + server.redis().waits().waiters().count(),
+                "pubsub_clients:" + server.redis().waits().channels().subscribers(),
+                "tracking_clients:" + server.redis().waits().tracking().count(),
                 "total_blocking_keys:" + server.blockingKeys().count(),
                 "total_blocking_keys_on_nokey:" + server.keysOfBlockedGroups().count());
     }
@@ -212,7 +212,7 @@ final class ServerInfo {
 
     private static String memory(RespServer server, NetworkContext network) {
         long used = usedBytes();
-        Libraries libraries = server.admin().libraries().known();
+        Libraries libraries = server.redis().libraries().known();
         return size("used_memory", (double) used)
                 + size("used_memory_rss", ProcessUsage.residentBytes())
                 + size("used_memory_peak", (double) server.peakBytes(used))
@@ -253,8 +253,8 @@ final class ServerInfo {
         RespServer.Counts counts = server.counts();
         NodeCounts node = server.nodeCounts();
         NodeCounts.Rates rates = node.rates();
-        Channels channels = server.services().waits().channels();
-        Tracking.Size tracked = server.services().waits().tracking().size();
+        Channels channels = server.redis().waits().channels();
+        Tracking.Size tracked = server.redis().waits().tracking().size();
         return lines(
                 "total_connections_received:" + counts.connections(),
                 "total_commands_processed:" + node.requests(),

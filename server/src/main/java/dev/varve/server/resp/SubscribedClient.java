@@ -50,7 +50,7 @@ final class SubscribedClient implements Subscriber {
 
     SubscribedClient(RespConnection connection) {
         this.connection = connection;
-        this.subscriptions = connection.server().services().waits().channels().open(this);
+        this.subscriptions = connection.server().redis().waits().channels().open(this);
         this.tenant = connection.tenant();
     }
 

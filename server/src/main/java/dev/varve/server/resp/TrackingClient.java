@@ -115,7 +115,7 @@ final class TrackingClient implements Tracking.Cache {
         this.connection = connection;
         this.options = options;
         this.caller = connection.login().caller();
-        this.tracker = connection.server().services().waits().tracking().open(caller, this);
+        this.tracker = connection.server().redis().waits().tracking().open(caller, this);
     }
 
     // ---- Commands of CLIENT ----

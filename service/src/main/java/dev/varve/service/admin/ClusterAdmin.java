@@ -32,16 +32,12 @@ public final class ClusterAdmin {
     private final ServedStore served;
     private final AuditLog audit;
     private final Questions questions;
-    private final LibraryAdmin libraries;
-    private final KeyEventsAdmin keyEvents;
     private final ShardComparisons comparisons;
 
     public ClusterAdmin(ServedStore served, AuditLog audit) {
         this.served = served;
         this.audit = audit;
         this.questions = new Questions(served);
-        this.libraries = new LibraryAdmin(served, audit);
-        this.keyEvents = new KeyEventsAdmin(served, audit);
         this.comparisons = new ShardComparisons(served);
     }
 
@@ -88,16 +84,6 @@ public final class ClusterAdmin {
     /** Asks all nodes about their clients. */
     public Questions questions() {
         return questions;
-    }
-
-    /** The setting for keyspace events. */
-    public KeyEventsAdmin keyEvents() {
-        return keyEvents;
-    }
-
-    /** The libraries of Redis functions. */
-    public LibraryAdmin libraries() {
-        return libraries;
     }
 
     /** See {@link ServedStore#isCatchingUp}. */

@@ -19,7 +19,7 @@ public final class KeyEventsAdmin {
     private final ServedStore served;
     private final AuditLog audit;
 
-    KeyEventsAdmin(ServedStore served, AuditLog audit) {
+    public KeyEventsAdmin(ServedStore served, AuditLog audit) {
         this.served = served;
         this.audit = audit;
     }

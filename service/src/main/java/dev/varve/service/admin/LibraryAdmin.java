@@ -25,7 +25,7 @@ public final class LibraryAdmin {
     private final ServedStore served;
     private final AuditLog audit;
 
-    LibraryAdmin(ServedStore served, AuditLog audit) {
+    public LibraryAdmin(ServedStore served, AuditLog audit) {
         this.served = served;
         this.audit = audit;
     }

@@ -1,0 +1,167 @@
+package dev.varve.server;
+
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.protocol.RespStatus;
+import dev.varve.protocol.Routes;
+import dev.varve.redis.RedisNode;
+import dev.varve.redis.script.Scripts;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.server.http.AnswerWriter;
+import dev.varve.server.http.Endpoint;
+import dev.varve.server.metrics.OperationKind;
+import dev.varve.server.metrics.WaitMetrics;
+import dev.varve.server.resp.RedisServices;
+import dev.varve.server.resp.RespListener;
+import dev.varve.server.resp.ScriptKill;
+import dev.varve.service.AuditLog;
+import dev.varve.service.NodeCursors;
+import dev.varve.service.Permission;
+import dev.varve.service.admin.KeyEventsAdmin;
+import dev.varve.service.admin.LibraryAdmin;
+import dev.varve.service.admin.Questions;
+import dev.varve.service.admin.ScriptExchange;
+import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.waits.ClusterAudience;
+import dev.varve.service.waits.WaitingMemory;
+import dev.varve.service.waits.Waits;
+import dev.varve.storage.io.Environment;
+import java.lang.management.ManagementFactory;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Plugs Redis into a node: its commands and scripts, the clients that wait, and the port. A node without that port has
+ * the rest too, since other nodes forward commands to it.
+ */
+public final class RedisFeature implements Feature {
+    private static final Logger logger = LoggerFactory.getLogger(RedisFeature.class);
+
+    private final Scripts scripts;
+
+    /** Null if the node has no port for Redis clients. */
+    private volatile @Nullable RespListener port;
+
+    /** Null until the start. */
+    private volatile @Nullable RedisServices services;
+
+    public RedisFeature(ServerOptions options, Environment environment) {
+        RespOptions resp = options.respOptions();
+        Scripts.Limits limits = new Scripts.Limits(
+                resp.scriptTimeLimit(),
+                resp.scriptMemoryBytes(),
+                options.readThreads(),
+                Runtime.getRuntime().maxMemory());
+        scripts = new Scripts(
+                new RedisNode(),
+                limits,
+                environment.ticker()::nanos,
+                () -> ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime(),
+                line -> logger.info("{}", line));
+    }
+
+    @Override
+    public EncodedOperation.Decoder decoder() {
+        return scripts;
+    }
+
+    @Override
+    public int stackBytes() {
+        return Scripts.STACK_BYTES;
+    }
+
+    @Override
+    public List<Endpoint> routes() {
+        return List.of(Endpoint.read(
+                Routes.RESP,
+                Permission.ANY_USER,
+                OperationKind.OTHER,
+                parameters -> (connection, request, body) -> connection.json(
+                        request,
+                        AnswerWriter.utf8(status(connection.server().keys()).toJson()))));
+    }
+
+    private RespStatus status(KeyValueService keys) {
+        RespListener open = port;
+        return new RespStatus(
+                open == null ? null : open.advertised(),
+                Long.toHexString(keys.incarnation()),
+                Objects.requireNonNull(services, "there is no store yet")
+                        .libraries()
+                        .count());
+    }
+
+    @Override
+    public void listen(Node node) {
+        ClusterSettings.Address wanted = node.options().resp();
+        if (wanted != null) {
+            RespListener bound = node.bind(
+                    "--resp",
+                    wanted.host(),
+                    wanted.port(),
+                    (address, security) -> new RespListener(
+                            node.loops(),
+                            address,
+                            security,
+                            node.limits(),
+                            node.options(),
+                            scripts,
+                            version(),
+                            node.environment().wallClock(),
+                            node.environment().random()));
+            node.addPort(bound.context());
+            port = bound;
+        }
+    }
+
+    private static String version() {
+        return Objects.requireNonNullElse(RedisFeature.class.getPackage().getImplementationVersion(), "unpackaged");
+    }
+
+    @Override
+    public void start(Node node) {
+        ServedStore served = node.served();
+        AuditLog audit = node.services().audit();
+        Questions questions = node.services().admin().questions();
+        Waits waits = Waits.of(
+                node.logs(),
+                audit,
+                questions,
+                new WaitingMemory(node.loops().network().memory().large()),
+                node.options().respOptions().databases());
+        LibraryAdmin libraries = new LibraryAdmin(served, audit);
+        scripts.node().setAudience(ClusterAudience.of(waits.channels(), served, questions, node.pool()));
+        scripts.node().setCursors(new NodeCursors(served));
+        scripts.node().setStretches(node.reads().stretches());
+        scripts.functions().setLibraries(libraries::known);
+        ScriptKill.answer(questions, scripts);
+        ScriptExchange exchange = ScriptExchange.of(
+                scripts.shared(), served, questions, node.environment().allocator());
+        node.loops().repeat(exchange::catchUp, ScriptExchange.LOOK_MILLIS);
+        node.services().metrics().addGauges(WaitMetrics.of(waits));
+        RedisServices started = new RedisServices(waits, exchange, libraries, new KeyEventsAdmin(served, audit));
+        services = started;
+        RespListener open = port;
+        if (open != null) {
+            open.join(node.services().admin(), started);
+        }
+    }
+
+    /** The address of the port for Redis clients, or null. */
+    public @Nullable InetSocketAddress address() {
+        RespListener open = port;
+        return open == null ? null : open.address();
+    }
+
+    @Override
+    public void close() {
+        RedisServices started = services;
+        if (started != null) {
+            started.waits().close();
+        }
+        scripts.stop();
+    }
+}
