@@ -125,7 +125,7 @@ public final class Node {
     static EncodedOperation.Decoder decoder(List<Feature> features) {
         return features.stream()
                 .map(Feature::decoder)
-                .filter(decoder -> decoder != EncodedOperation.Decoder.NONE)
+                .filter(decoder -> !decoder.equals(EncodedOperation.Decoder.NONE))
                 .reduce((_, _) -> {
                     throw new IllegalArgumentException("two features have a decoder of operations");
                 })
@@ -166,7 +166,7 @@ public final class Node {
      */
     void serve(ServedStore served, Journal journal, @Nullable String adminSecret, List<Gauge> more) {
         served.addListener(syncs);
-        loops.network().traffic().serve(served);
+        loops.network().traffic().explainBy(_ -> served.replica());
         ShardLogs logs = new ShardLogs(served, pool, environment.allocator());
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         ClusterAdmin admin = new ClusterAdmin(served, audit);

@@ -6,13 +6,15 @@ import dev.varve.server.http.Endpoint;
 import dev.varve.server.http.ShardEndpoints;
 import dev.varve.server.metrics.ShardMetrics;
 import dev.varve.server.net.Services;
+import dev.varve.server.traffic.ShardLoad;
+import dev.varve.server.traffic.Traffic;
 import dev.varve.service.admin.ShardControl;
 import dev.varve.sharding.Shards;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Plugs the routes, metrics and checks of shards into a node. A single server has the routes too, and refuses changes. */
+/** Plugs the routes, metrics and checks of shards into a node. A single server has the routes too. */
 public final class ShardFeature implements Feature {
     /** Null until the start. */
     private volatile @Nullable ShardControl control;
@@ -26,11 +28,15 @@ public final class ShardFeature implements Feature {
     public void start(Node node) {
         ServedStore served = node.served();
         Services services = node.services();
-        ShardControl started = new ShardControl(Shards.of(served), services.audit());
+        Shards shards = Shards.of(served);
+        Traffic traffic = node.loops().network().traffic();
+        traffic.busiest().divideBy(new ShardLoad(shards::map, shards.load()));
+        traffic.explainBy(keys -> !shards.isSharded() || keys.isEmpty()
+                ? served.replica()
+                : shards.host().replica(shards.map().shardWith(keys.getFirst()).id()));
+        ShardControl started = new ShardControl(shards, services.audit());
         control = started;
-        services.metrics()
-                .add(() -> ShardMetrics.collect(
-                        served, node.loops().network().traffic().busiest()::report));
+        services.metrics().add(() -> ShardMetrics.collect(served, traffic.busiest()::report));
         node.addChecks(new ShardFindings(
                 served, services.admin(), started, node.environment().wallClock()));
     }

@@ -20,7 +20,11 @@ public final class QuotaChecks {
 
     private QuotaChecks() {}
 
-    /** @param trouble why the node cannot read the quotas, or null */
+    /**
+     * Returns the findings about all quotas.
+     *
+     * @param trouble why the node cannot read the quotas, or null
+     */
     public static List<Finding> check(List<QuotaUse> uses, @Nullable String trouble, String node) {
         List<Finding> found = new ArrayList<>();
         if (trouble != null) {

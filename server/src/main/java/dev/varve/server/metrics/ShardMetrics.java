@@ -36,7 +36,11 @@ public final class ShardMetrics {
 
     private ShardMetrics() {}
 
-    /** @param busiest returns the load of this node */
+    /**
+     * Returns the metrics, or none without shards.
+     *
+     * @param busiest returns the load of this node
+     */
     public static List<MetricSnapshot> collect(ServedStore served, Supplier<TopLoad> busiest) {
         ShardHost host = served.shards();
         if (host == null || !host.isSharded()) {

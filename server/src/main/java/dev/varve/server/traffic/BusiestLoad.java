@@ -1,24 +1,26 @@
 package dev.varve.server.traffic;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
 import dev.varve.redis.Database;
 import dev.varve.server.traffic.LoadWindow.Dimension;
-import dev.varve.sharding.catalogue.ShardMap;
-import dev.varve.sharding.jobs.LoadMeter;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** The busiest keys, prefixes, users, clients and shards of a node. The keys are not hidden yet. Thread-safe. */
 public final class BusiestLoad {
+
+    /** The length of the short window. */
+    public static final int RECENT_SECONDS = 10;
+
+    /** The length of the long window. */
+    public static final int LONGER_SECONDS = 300;
 
     /** Of a request with more keys, about so many are sampled. */
     private static final int KEYS_MAX = 16;
@@ -28,10 +30,9 @@ public final class BusiestLoad {
     private final LongSupplier ticker;
     private final long startNanos;
     private final RandomGenerator random;
-    private final Supplier<ShardMap> shards;
-    private final LoadWindow recent = new LoadWindow(10);
-    private final LoadWindow longer = new LoadWindow(300);
-    private LoadMeter balancer = new LoadMeter();
+    private final LoadWindow recent = new LoadWindow(RECENT_SECONDS);
+    private final LoadWindow longer = new LoadWindow(LONGER_SECONDS);
+    private RangeLoad ranges = RangeLoad.NONE;
 
     /** The present slices of both windows. */
     private record Slices(LoadWindow.Slice recent, LoadWindow.Slice longer) {
@@ -42,16 +43,15 @@ public final class BusiestLoad {
         }
     }
 
-    BusiestLoad(LongSupplier ticker, RandomGenerator random, Supplier<ShardMap> shards) {
+    BusiestLoad(LongSupplier ticker, RandomGenerator random) {
         this.ticker = ticker;
         this.startNanos = ticker.getAsLong();
         this.random = random;
-        this.shards = shards;
     }
 
-    /** Also gives the samples of shards to the balancer from now on. */
-    synchronized void feed(LoadMeter meter) {
-        balancer = meter;
+    /** Also divides the load among ranges of keys from now on. */
+    public synchronized void divideBy(RangeLoad load) {
+        ranges = load;
     }
 
     /** Adds a sample that stands for so many requests. */
@@ -79,18 +79,9 @@ public final class BusiestLoad {
         } else if (!request.keys().isEmpty()) {
             addKeys(request.keys(), writes, bytes, weight, slices);
         }
-        ShardMap map = shards.get();
-        if (map.isSharded() && !request.keys().isEmpty()) {
-            addToShard(map, request.keys(), whole, slices);
+        if (!request.keys().isEmpty()) {
+            ranges.add(request.keys(), whole, nowNanos - startNanos, random);
         }
-    }
-
-    private void addToShard(ShardMap map, List<byte[]> keys, Amounts amounts, Slices slices) {
-        Descriptor home = map.shardWith(keys.getFirst()).descriptor();
-        boolean spans = !keys.stream().allMatch(home::has);
-        slices.recent.shards.add(home.id(), spans, keys.getFirst(), amounts, random);
-        slices.longer.shards.add(home.id(), spans, keys.getFirst(), amounts, random);
-        balancer.add(home.id(), keys, amounts.requests(), random);
     }
 
     private static void addKey(byte[] key, Amounts amounts, Slices slices) {
@@ -141,7 +132,7 @@ public final class BusiestLoad {
 
     public synchronized TopLoad report() {
         long nanos = ticker.getAsLong() - startNanos;
-        ShardMap map = shards.get();
-        return new TopLoad(List.of(recent.report(nanos, map), longer.report(nanos, map)));
+        return new TopLoad(
+                List.of(ranges.addTo(recent.report(nanos), nanos), ranges.addTo(longer.report(nanos), nanos)));
     }
 }

@@ -2,11 +2,8 @@ package dev.varve.server.traffic;
 
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
-import dev.varve.sharding.catalogue.ShardMap;
-import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -14,13 +11,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/**
- * The samples of a sliding window: {@value #SLICES} complete slices of time, and the current one. Times count from the
- * start of the server. Not thread-safe.
- */
+/** The samples of a {@link SlidingWindow}, by keys, prefixes, users and clients. Not thread-safe. */
 final class LoadWindow {
-
-    private static final int SLICES = 5;
 
     /** A list has so many leaders by each measure. */
     static final int LISTED = 16;
@@ -35,13 +27,10 @@ final class LoadWindow {
 
     /** The samples of one slice of time. */
     static final class Slice {
-        final ShardSamples shards = new ShardSamples();
-        private final long number;
         private final Amounts total = new Amounts();
         private final FrequentItems[] sketches = new FrequentItems[Dimension.values().length];
 
-        private Slice(long number) {
-            this.number = number;
+        private Slice() {
             Arrays.setAll(sketches, _ -> new FrequentItems());
         }
 
@@ -60,44 +49,35 @@ final class LoadWindow {
     }
 
     private final int seconds;
-    private final long sliceNanos;
-
-    /** The oldest is first. A slice without samples may be missing. */
-    private final Deque<Slice> slices = new ArrayDeque<>();
+    private final SlidingWindow<Slice> window;
 
     LoadWindow(int seconds) {
         this.seconds = seconds;
-        this.sliceNanos = TimeUnit.SECONDS.toNanos(seconds) / SLICES;
+        this.window = new SlidingWindow<>(seconds, Slice::new);
     }
 
-    /** Returns the slice of the present time, and drops those that have left the window. */
+    /** Returns the slice of the present time. */
     Slice slice(long nanos) {
-        long number = nanos / sliceNanos;
-        if (slices.isEmpty() || slices.getLast().number < number) {
-            slices.removeIf(slice -> slice.number < number - SLICES);
-            slices.add(new Slice(number));
-        }
-        return slices.getLast();
+        return window.current(nanos);
     }
 
-    TopLoad.Window report(long nanos, ShardMap map) {
-        long covered = nanos - Math.max(0, slice(nanos).number - SLICES) * sliceNanos;
+    TopLoad.Window report(long nanos) {
+        List<Slice> slices = window.all(nanos);
         Amounts total = new Amounts();
         slices.forEach(slice -> total.add(slice.total));
-        List<ShardSamples> shards = slices.stream().map(slice -> slice.shards).toList();
         return new TopLoad.Window(
                 seconds,
-                Math.max(1, TimeUnit.NANOSECONDS.toMillis(covered)),
+                Math.max(1, TimeUnit.NANOSECONDS.toMillis(window.coveredNanos(nanos))),
                 total.load(),
-                leaders(Dimension.KEY),
-                leaders(Dimension.PREFIX),
-                leaders(Dimension.USER),
-                leaders(Dimension.CLIENT),
-                ShardSamples.busiest(shards, map),
-                map.isSharded() ? ShardSamples.spanning(shards) : null);
+                leaders(slices, Dimension.KEY),
+                leaders(slices, Dimension.PREFIX),
+                leaders(slices, Dimension.USER),
+                leaders(slices, Dimension.CLIENT),
+                List.of(),
+                null);
     }
 
-    private List<TopLoad.Entry> leaders(Dimension dimension) {
+    private static List<TopLoad.Entry> leaders(List<Slice> slices, Dimension dimension) {
         Map<ShownKey, Amounts> sums = new HashMap<>();
         for (Slice slice : slices) {
             slice.sketch(dimension).addTo(sums);

@@ -2,11 +2,10 @@ package dev.varve.server.traffic;
 
 import dev.varve.replication.node.NodeWaits;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ServedStore;
-import dev.varve.sharding.Shards;
-import dev.varve.sharding.catalogue.ShardMap;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.SplittableRandom;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -21,23 +20,21 @@ public final class Traffic {
     private final SplittableRandom random = new SplittableRandom(1);
 
     /** Null until the store is open. */
-    private volatile @Nullable ServedStore served;
+    private volatile @Nullable Function<List<byte[]>, @Nullable Replica> replicas;
 
     public Traffic(LongSupplier ticker, InstantSource wallClock) {
         this.slow = new SlowLog(wallClock);
-        this.busiest = new BusiestLoad(ticker, random.split(), this::shardMap);
+        this.busiest = new BusiestLoad(ticker, random.split());
         this.pauses = new GcPauses(GcPauses::jvmMillis);
     }
 
-    /** Explains slow requests by the waits of this store from now on, and tells its balancer of the load. */
-    public void serve(ServedStore store) {
-        served = store;
-        busiest.feed(Shards.of(store).load());
-    }
-
-    private ShardMap shardMap() {
-        ServedStore store = served;
-        return store == null ? ShardMap.UNSHARDED : Shards.of(store).map();
+    /**
+     * Explains slow requests by the waits of their replicas from now on.
+     *
+     * @param ofKeys returns the replica that has the first of a request's keys; null if this node has none
+     */
+    public void explainBy(Function<List<byte[]>, @Nullable Replica> ofKeys) {
+        replicas = ofKeys;
     }
 
     public SlowLog slow() {
@@ -64,17 +61,11 @@ public final class Traffic {
 
     /** Returns the waits of the replica that has the request's first key. */
     private NodeWaits waits(RequestFacts request, Span span) {
-        ServedStore store = served;
-        if (store == null) {
+        Function<List<byte[]>, @Nullable Replica> ofKeys = replicas;
+        if (ofKeys == null) {
             return NodeWaits.NONE;
         }
-        Shards shards = Shards.of(store);
-        Replica replica = !shards.isSharded() || request.keys().isEmpty()
-                ? store.replica()
-                : shards.host()
-                        .replica(shards.map()
-                                .shardWith(request.keys().getFirst())
-                                .id());
+        Replica replica = ofKeys.apply(request.keys());
         return replica == null
                 ? NodeWaits.elsewhere(span.beganNanos(), span.endNanos())
                 : NodeWaits.of(replica, span.beganNanos(), span.endNanos());

@@ -8,6 +8,7 @@ import dev.varve.protocol.TopLoad;
 import dev.varve.server.metrics.Protocol;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.jobs.LoadMeter;
 import java.util.List;
 import java.util.Locale;
 import java.util.SplittableRandom;
@@ -24,9 +25,10 @@ class ShardSamplesTest {
 
     private long nanos;
     private ShardMap map = ShardMap.UNSHARDED;
-    private final BusiestLoad load = new BusiestLoad(() -> nanos, new SplittableRandom(1), () -> map);
+    private final BusiestLoad load = new BusiestLoad(() -> nanos, new SplittableRandom(1));
 
     ShardSamplesTest() {
+        load.divideBy(new ShardLoad(() -> map, new LoadMeter()));
         map = map.with(Catalogue.EMPTY, List.of(Descriptor.UNSHARDED.split(null, 1, MEMBERS)));
         split("m");
     }
