@@ -6,7 +6,7 @@ import java.util.List;
 
 /**
  * A part of the product that plugs into the core, such as quotas or the Redis port. The core knows no feature: the
- * server gives it a list of them. A {@link Node} calls these methods in the order in which they stand here, each on
+ * server gives it a list of them. The core calls these methods in the order in which they stand here, each on
  * one feature after the other. An instance serves one node.
  */
 public interface Feature extends AutoCloseable {
@@ -36,6 +36,9 @@ public interface Feature extends AutoCloseable {
      * @throws StartupException if a port cannot be opened
      */
     default void listen(Node node) {}
+
+    /** Prepares a node of a cluster, before its first replica starts. A single server does not call this. */
+    default void join(ClusterStart cluster) {}
 
     /**
      * Starts the feature's services, and adds its messages, metrics, checks and periodic tasks. The store is open, but

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Plugs the routes, metrics and checks of shards into a node. A single server has the routes too. */
+/** Plugs the shards into a node, with their routes, metrics and checks. A single server has the routes too. */
 public final class ShardFeature implements Feature {
     /** Null until the start. */
     private volatile @Nullable ShardControl control;
@@ -22,6 +22,18 @@ public final class ShardFeature implements Feature {
     @Override
     public List<Endpoint> routes() {
         return new ShardEndpoints(() -> Objects.requireNonNull(control, "there is no store yet")).all();
+    }
+
+    @Override
+    public void join(ClusterStart cluster) {
+        var _ = Shards.install(
+                cluster.host(),
+                cluster.environment(),
+                cluster.reads(),
+                cluster.options().readThreads(),
+                cluster.waits(),
+                cluster.options().zone(),
+                cluster.events());
     }
 
     @Override

@@ -1,47 +1,14 @@
 package dev.varve.server;
 
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.ThreadShare;
-import dev.varve.commands.users.Right;
-import dev.varve.replication.members.ClusterOptions;
-import dev.varve.replication.members.NodeProfile;
-import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
-import dev.varve.replication.node.StandaloneStore;
-import dev.varve.server.http.HttpListener;
-import dev.varve.server.metrics.Gauge;
-import dev.varve.server.net.EventLoops;
-import dev.varve.service.ReadPool;
-import dev.varve.service.journal.Journal;
-import dev.varve.sharding.Shards;
 import dev.varve.storage.Store;
-import dev.varve.storage.StoreException;
-import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.io.OwnedFiles;
-import dev.varve.storage.memory.Allocator;
-import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
-import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * A server that makes a store available over HTTP. Thread-safe.
+ * The whole server: the core with all features. Thread-safe.
  *
  * <pre>{@code
  * try (VarveServer server = VarveServer.start(ServerOptions.builder(directory).build())) {
@@ -52,43 +19,13 @@ import org.slf4j.LoggerFactory;
  */
 public final class VarveServer implements AutoCloseable {
 
-    /** The allocator assumes at least this heap. */
-    private static final long HEAP_BYTES_MIN = 32 << 20;
-
-    /** The reserve of the node has room for the largest value, and for smaller entries beside it. */
-    private static final long RESERVE_MARGIN_BYTES = 4 << 20;
-
-    private static final Logger logger = LoggerFactory.getLogger(VarveServer.class);
-
-    private final ServerOptions options;
-    private final ServedStore served;
-    private final ExecutorService reads;
-
-    /** The threads for reads and writes that wait for other shards. Their users limit their number. */
-    private final ExecutorService shardWaits;
-
+    private final CoreServer core;
     private final RedisFeature redis;
-    private final Node ports;
-    private final CertificateWatch certificates;
     private final @Nullable WarmUp warmUp;
-    private final AtomicBoolean closed = new AtomicBoolean();
 
-    private VarveServer(
-            ServerOptions options,
-            ServedStore served,
-            ExecutorService reads,
-            ExecutorService shardWaits,
-            RedisFeature redis,
-            Node ports,
-            CertificateWatch certificates,
-            @Nullable WarmUp warmUp) {
-        this.options = options;
-        this.served = served;
-        this.reads = reads;
-        this.shardWaits = shardWaits;
+    private VarveServer(CoreServer core, RedisFeature redis, @Nullable WarmUp warmUp) {
+        this.core = core;
         this.redis = redis;
-        this.ports = ports;
-        this.certificates = certificates;
         this.warmUp = warmUp;
     }
 
@@ -110,82 +47,29 @@ public final class VarveServer implements AutoCloseable {
      * @throws StartupException if the server cannot be started. Everything that was opened is then closed again
      */
     public static VarveServer start(ServerOptions options, Runnable onLive) {
-        return start(
-                options,
-                Environment.system(),
-                onLive,
-                new LevelLog(options.store().maxLevel())::look);
+        return start(options, Environment.system(), onLive, true);
     }
 
     /** Starts the server in the given environment, for tests. */
     static VarveServer start(ServerOptions options, Environment environment) {
-        return start(
-                options, environment, () -> {}, new LevelLog(options.store().maxLevel())::look);
+        return start(options, environment, () -> {}, true);
     }
 
     /** Starts a server whose data are thrown away. It does not log their level, which is not that of the real data. */
     static VarveServer startScratch(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {}, level -> {});
+        return start(options, environment, () -> {}, false);
     }
 
-    private static VarveServer start(ServerOptions options, Environment given, Runnable onLive, IntConsumer levels) {
-        Environment environment = given.with(allocator(options, given.heapBytes()));
-        // A wrong address is reported before any file is read.
-        var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
-        CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
+    private static VarveServer start(
+            ServerOptions options, Environment environment, Runnable onLive, boolean logsLevel) {
         RedisFeature redis = new RedisFeature(options, environment);
-        List<Feature> features = features(options, redis);
-        int stackBytes = features.stream().mapToInt(Feature::stackBytes).max().orElse(0);
-        OwnedFiles files = OwnedFiles.of(environment.files(), options.data());
-        Journal journal = new Journal(environment.with(files), options.data(), options.nodeId());
-        NodeProfile profile = new NodeProfile(
-                options.store().maxLevel(),
-                certificates::inUse,
-                Node.decoder(features),
-                journal.events(),
-                options.valueLimits());
-        ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
-        if (cluster != null && !options.electionTimeout().equals(ServerOptions.ELECTION_TIMEOUT_MIN)) {
-            logger.info(
-                    "The election timeout is {} ms", options.electionTimeout().toMillis());
-        }
-        ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS, stackBytes);
-        ThreadShare share = new ThreadShare(options.readThreads());
-        Executor sharedReads = task -> share.execute(reads, task);
-        ExecutorService shardWaits = Executors.newCachedThreadPool(newThreads("varve-shard-wait", stackBytes));
-        Node ports = null;
-        ServedStore served = null;
+        boolean warmsUp = WarmUp.isWanted(options);
+        CoreServer core = CoreServer.start(
+                options, environment, features(options, redis), new CoreServer.Startup(onLive, logsLevel, warmsUp));
         try {
-            ReadPool pool = new ReadPool(sharedReads, shardWaits, options.maxQueuedReads());
-            ports = new Node(options, environment, pool, features, certificates.http());
-            HttpListener http = ports.http();
-            var _ = http.accepting().thenRun(onLive);
-            certificates.start();
-            Environment ofStore = environment.with(
-                    files.over(new ReservingFileSystem(environment.files(), ports.loops()::makeRoomForFile)));
-            Consumer<ShardHost> shards = host -> Shards.install(
-                    host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
-            served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
-            everySecond(ports.loops(), served, levels);
-            boolean warmsUp = WarmUp.isWanted(options);
-            http.setWarmingUp(warmsUp);
-            String secret = AdminSecret.write(ofStore, options.data(), http.address(), options.tls() != null);
-            List<Gauge> gauges = new ArrayList<>(certificates.gauges());
-            gauges.add(new Gauge(
-                    "varve_read_tasks", "Reads and scripts that use a read thread or wait for one.", share::tasks));
-            ports.serve(served, journal, secret, gauges);
-            WarmUp warmUp = warmsUp ? WarmUp.start(ports, environment) : null;
-            return new VarveServer(options, served, reads, shardWaits, redis, ports, certificates, warmUp);
+            return new VarveServer(core, redis, warmsUp ? WarmUp.start(core.node(), environment) : null);
         } catch (Throwable e) {
-            if (ports != null) {
-                ports.close();
-            }
-            reads.shutdown();
-            shardWaits.shutdown();
-            certificates.close();
-            if (served != null) {
-                served.close();
-            }
+            core.close();
             throw e;
         }
     }
@@ -200,62 +84,19 @@ public final class VarveServer implements AutoCloseable {
                 new InsightFeature(options.insight()));
     }
 
-    /** Creates the allocator of this node. The largest value must fit, even if the heap is too small. */
-    private static Allocator allocator(ServerOptions options, long heapBytes) {
-        ValueLimits limits = options.valueLimits();
-        int largest = Math.max(limits.valueBytesMax(), limits.writeBytesMax());
-        long leastBytes = Math.max(HEAP_BYTES_MIN, Math.max(8L * largest, 12L * limits.writeBytesMax()));
-        return new Allocator(
-                Math.max(heapBytes, leastBytes),
-                Allocator.sizeOf(largest) + RESERVE_MARGIN_BYTES,
-                task -> Thread.ofVirtual().name("varve-memory").start(task));
-    }
-
-    /** Does the small periodic tasks now, and then until the ports are closed. */
-    private static void everySecond(EventLoops loops, ServedStore served, IntConsumer levels) {
-        try {
-            served.users().known().uses().sweep();
-            served.replicas()
-                    .forEach(replica -> replica.store().state().log().stalls().look());
-            if (served.replica().store().revision() > 0) { // A new store gets its level with its first write.
-                levels.accept(served.replica().store().state().clusterLevel());
-            }
-        } catch (StoreException e) {
-            logger.debug("The store is being replaced", e);
-        }
-        loops.later(() -> everySecond(loops, served, levels), TimeUnit.SECONDS.toMillis(1));
-    }
-
-    /** Keeps the cache of keys and blocks from now on. By default, a server empties it after 15 idle minutes. */
+    /** See {@link CoreServer#keepCache}. */
     public void keepCache() {
-        resources().keepCache();
+        core.keepCache();
     }
 
-    /**
-     * Lets the JVM collect garbage every ten seconds while this server is idle, so that it returns unused heap. This
-     * sets {@code G1PeriodicGCInterval} for the whole process, unless the user has given that option. Call it once.
-     */
+    /** See {@link CoreServer#collectWhenIdle}. */
     public void collectWhenIdle() {
-        IdleCollection collection = IdleCollection.ofThisJvm(resources()::load);
-        if (collection != null) {
-            lookEverySecond(collection);
-        }
-    }
-
-    private void lookEverySecond(IdleCollection collection) {
-        if (collection.look()) {
-            ports.loops().later(() -> lookEverySecond(collection), TimeUnit.SECONDS.toMillis(1));
-        }
-    }
-
-    /** The store may be closed while another one replaces it, but all stores of a node have the same resources. */
-    private NodeResources resources() {
-        return store().state().resources();
+        core.collectWhenIdle();
     }
 
     /** The address of the HTTP port. */
     public InetSocketAddress httpAddress() {
-        return ports.http().address();
+        return core.httpAddress();
     }
 
     /** The address of the port for Redis clients, or null. */
@@ -265,121 +106,43 @@ public final class VarveServer implements AutoCloseable {
 
     /** The store of this server. */
     public Store store() {
-        return served.replica().store();
+        return core.store();
     }
 
-    /** True if nobody can use the server yet: requests need the secret of a user, and there is no user. */
+    /** See {@link CoreServer#needsFirstUser}. */
     public boolean needsFirstUser() {
-        return needsSecret()
-                && options.firstAdministrator() == null
-                && served.users().awaited() == null
-                && served.users().known().table().isEmpty();
+        return core.needsFirstUser();
     }
 
-    /** True if a request without a secret cannot write, or might not when this node knows all users. */
+    /** See {@link CoreServer#needsSecret}. */
     public boolean needsSecret() {
-        return ports.http().requiresSecret()
-                || options.closedWithoutUsers()
-                || served.users().awaited() != null
-                || !served.users().known().table().anonymous().has(Right.Kind.WRITE);
-    }
-
-    /** The node of this server, for tests. */
-    ServedStore served() {
-        return served;
-    }
-
-    /** The services and ports of this server, for tests. */
-    Node node() {
-        return ports;
-    }
-
-    /** The certificates of its ports. */
-    CertificateWatch certificates() {
-        return certificates;
+        return core.needsSecret();
     }
 
     /** The options with which the server was started. */
     public ServerOptions options() {
-        return options;
+        return core.node().options();
     }
 
-    /**
-     * Shuts the server down. It transfers leadership to another node of the cluster, closes the ports, waits at most
-     * {@link Timeouts#shutdown} for requests in progress, and closes the store. Returns when everything is closed.
-     * Further calls have no effect.
-     */
+    /** The core of this server, for tests. */
+    CoreServer core() {
+        return core;
+    }
+
+    /** The replicas of this server, for tests. */
+    ServedStore served() {
+        return core.node().served();
+    }
+
+    /** Shuts the server down, as {@link CoreServer#close} describes. Further calls have no effect. */
     @Override
     public void close() {
-        if (!closed.compareAndSet(false, true)) {
-            return;
-        }
         if (warmUp != null) {
             warmUp.stop();
         }
-        served.stepAside();
-        ports.loops().drain(options.timeouts().shutdown().toNanos());
-        reads.shutdown();
-        shardWaits.shutdown();
-        ports.close();
-        await(reads);
-        await(shardWaits);
-        served.close();
-        certificates.close();
+        core.close();
         if (warmUp != null) {
             warmUp.close();
         }
-    }
-
-    private void await(ExecutorService threads) {
-        try {
-            if (!threads.awaitTermination(options.timeouts().shutdown().toMillis(), TimeUnit.MILLISECONDS)) {
-                logger.warn("Closing the store although some reads have not finished");
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
-    }
-
-    /**
-     * @param onWaiting receives the reason if the node has to wait for its store
-     * @param shards prepares a node of a cluster for shards
-     */
-    private static ServedStore open(
-            ServerOptions options,
-            @Nullable ClusterOptions cluster,
-            NodeProfile profile,
-            Environment environment,
-            Executor reads,
-            Consumer<String> onWaiting,
-            Consumer<ShardHost> shards) {
-        try {
-            if (cluster != null) {
-                return new ClusterNode(cluster, options.data(), options.store(), environment, reads, onWaiting, shards);
-            }
-            Store store = Store.open(options.data(), options.store().withDefaultRetention(), environment);
-            return new StandaloneStore(
-                    store, options.nodeId() != null ? options.nodeId() : store.nodeId(), profile, reads);
-        } catch (IOException e) {
-            throw new StartupException("The cluster node cannot start: " + e.getMessage(), e);
-        } catch (StoreException e) {
-            throw StartupChecks.storeFailure(options, cluster != null, e);
-        }
-    }
-
-    private static ExecutorService readThreads(int count, int stackBytes) {
-        ThreadPoolExecutor threads = new ThreadPoolExecutor(
-                count, count, 30, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), newThreads("varve-read", stackBytes));
-        threads.allowCoreThreadTimeOut(true);
-        return threads;
-    }
-
-    private static ThreadFactory newThreads(String name, int stackBytes) {
-        AtomicInteger number = new AtomicInteger();
-        return work -> Thread.ofPlatform()
-                .name(name + "-" + number.incrementAndGet())
-                .stackSize(stackBytes)
-                .daemon(true)
-                .unstarted(work);
     }
 }

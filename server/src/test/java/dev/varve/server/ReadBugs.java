@@ -27,7 +27,7 @@ final class ReadBugs {
     }
 
     static KeyValueService service(VarveServer server) {
-        return server.node().services().keys();
+        return server.core().node().services().keys();
     }
 
     static Object read(Object owner, String name) throws ReflectiveOperationException {

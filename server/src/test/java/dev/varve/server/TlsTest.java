@@ -411,17 +411,17 @@ class TlsTest {
             Instant former = certificate(server);
             ServerOptions.Tls other = files(70);
             swap(link, "empty", new ServerOptions.Tls("", ""));
-            server.certificates().look();
+            server.core().certificates().look();
             swap(link, "foreign", new ServerOptions.Tls(other.certificate(), first.key()));
-            server.certificates().look();
+            server.core().certificates().look();
             swap(link, "expired", files(-1));
-            server.certificates().look();
+            server.core().certificates().look();
             assertThat(certificate(server)).isEqualTo(former);
 
             try (RawClient open = secure(server)) {
                 assertThat(open.exchange(head("GET /livez")).status()).isEqualTo(200);
                 swap(link, "renewed", other);
-                server.certificates().look();
+                server.core().certificates().look();
                 assertThat(certificate(server)).isAfter(former);
                 assertThat(open.exchange(head("GET /livez")).status()).isEqualTo(200);
                 assertThat(open.exchange(head("GET /metrics")).text())

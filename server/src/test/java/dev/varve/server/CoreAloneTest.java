@@ -1,0 +1,199 @@
+package dev.varve.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.protocol.Routes;
+import dev.varve.storage.io.Environment;
+import dev.varve.testkit.Eventually;
+import dev.varve.testkit.network.Conditions;
+import dev.varve.testkit.network.FaultProxy;
+import dev.varve.testkit.network.Framing;
+import dev.varve.testkit.network.FreePort;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The core serves the five operations without any feature, on one node and on three. */
+class CoreAloneTest {
+    private static final List<String> NODES = List.of("a", "b", "c");
+
+    private final HttpClient client =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final Map<String, CoreServer> running = new ConcurrentHashMap<>();
+
+    /** By the node that connects, and its peer. */
+    private final Map<List<String>, FaultProxy> proxies = new HashMap<>();
+
+    @TempDir
+    private Path directory;
+
+    @AfterEach
+    void stop() throws IOException {
+        running.values().forEach(CoreServer::close);
+        for (FaultProxy proxy : proxies.values()) {
+            proxy.close();
+        }
+        client.close();
+    }
+
+    private CoreServer start(String node, @Nullable ClusterSettings cluster) {
+        ServerOptions options = ServerOptions.builder(directory.resolve(node))
+                .nodeId(node)
+                .http("127.0.0.1", 0)
+                .cluster(cluster)
+                .build();
+        CoreServer server = CoreServer.start(options, Environment.system(), List.of(), CoreServer.Startup.PLAIN);
+        running.put(node, server);
+        return server;
+    }
+
+    private HttpResponse<String> send(CoreServer server, String method, String target, String body) {
+        URI uri = URI.create("http://127.0.0.1:" + server.httpAddress().getPort() + target);
+        HttpRequest request = HttpRequest.newBuilder(uri)
+                .method(method, HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        return client.sendAsync(request, HttpResponse.BodyHandlers.ofString()).join();
+    }
+
+    private String ok(CoreServer server, String method, String target, String body) {
+        HttpResponse<String> answer = send(server, method, target, body);
+        assertThat(answer.statusCode())
+                .as("%s %s: %s", method, target, answer.body())
+                .isEqualTo(200);
+        return answer.body();
+    }
+
+    /** Leaves the keys {@code prefix1} and {@code prefix3}. */
+    private void runFiveOperations(CoreServer writer, CoreServer reader, String prefix) {
+        ok(writer, "PUT", "/put?key=" + prefix + "1", "one");
+        ok(writer, "POST", "/batchput", "{\"%1$s2\":\"two\",\"%1$s3\":\"three\"}".formatted(prefix));
+        assertThat(ok(reader, "GET", "/read?key=" + prefix + "2", "")).contains("two");
+        ok(writer, "DELETE", "/delete?key=" + prefix + "2", "");
+        assertThat(send(reader, "GET", "/read?key=" + prefix + "2", "").statusCode())
+                .isEqualTo(404);
+        assertKeys(reader, prefix);
+    }
+
+    private void assertKeys(CoreServer reader, String prefix) {
+        assertThat(ok(reader, "GET", "/range?start=" + prefix + "1&end=" + prefix + "3", ""))
+                .containsSubsequence(prefix + "1", "one", prefix + "3", "three")
+                .doesNotContain("two");
+    }
+
+    @Test
+    void oneNodeServesTheFiveOperationsAndNoRouteOfAFeature() {
+        CoreServer server = start("a", null);
+
+        runFiveOperations(server, server, "k");
+
+        assertThat(ok(server, "GET", "/metrics", ""))
+                .contains("varve_build_info")
+                .doesNotContain("varve_redis_blocked");
+        for (String route : List.of(Routes.RESP, Routes.SHARDS, Routes.BACKUP_STATUS, Routes.QUOTAS, Routes.FINDINGS)) {
+            assertThat(send(server, "GET", route, "").statusCode()).as(route).isEqualTo(404);
+        }
+        running.remove("a").close();
+        assertKeys(start("a", null), "k");
+    }
+
+    @Test
+    @Tag("proof")
+    void threeNodesServeThemAlsoAfterTheirLeaderIsCutOff() throws IOException {
+        startCluster();
+        String leader = awaitLeader(NODES);
+        List<String> others =
+                NODES.stream().filter(node -> !node.equals(leader)).toList();
+        List<CoreServer> followers = others.stream().map(running::get).toList();
+        runFiveOperations(followers.getFirst(), followers.getLast(), "before");
+
+        cutOff(leader);
+
+        assertThat(awaitLeader(others)).isNotEqualTo(leader);
+        assertKeys(followers.getFirst(), "before");
+        runFiveOperations(followers.getLast(), followers.getFirst(), "after");
+    }
+
+    /** Starts three nodes that reach each other through proxies. */
+    private void startCluster() throws IOException {
+        Map<String, Integer> ports = new HashMap<>();
+        for (String node : NODES) {
+            ports.put(node, FreePort.find());
+        }
+        List<CompletableFuture<Void>> starting = new ArrayList<>();
+        for (String node : NODES) {
+            Map<String, ClusterSettings.Address> peers = new HashMap<>();
+            for (String peer : NODES) {
+                int port = peer.equals(node) ? ports.get(node) : proxy(node, peer, ports.get(peer));
+                peers.put(peer, new ClusterSettings.Address("127.0.0.1", port));
+            }
+            starting.add(
+                    CompletableFuture.runAsync(() -> start(node, settings(node, peers)), Thread::startVirtualThread));
+        }
+        starting.forEach(CompletableFuture::join);
+    }
+
+    private int proxy(String from, String to, int port) throws IOException {
+        FaultProxy proxy =
+                new FaultProxy(new InetSocketAddress("127.0.0.1", port), Framing.NONE, new SplittableRandom(1));
+        proxies.put(List.of(from, to), proxy);
+        return proxy.address().getPort();
+    }
+
+    /** Forces an election. A shutdown would hand the leadership over instead. */
+    private void cutOff(String node) {
+        proxies.forEach((ends, proxy) -> {
+            if (ends.contains(node)) {
+                proxy.set(Conditions.CUT);
+            }
+        });
+    }
+
+    private static ClusterSettings settings(String node, Map<String, ClusterSettings.Address> peers) {
+        return new ClusterSettings(
+                "127.0.0.1",
+                peers.get(node).port(),
+                peers,
+                true,
+                null,
+                ClusterSettings.Credentials.NONE,
+                0,
+                32 << 20,
+                false,
+                false);
+    }
+
+    /** Returns the leader, once some nodes are all ready and follow the same one of them. */
+    private String awaitLeader(List<String> nodes) {
+        AtomicReference<String> leader = new AtomicReference<>();
+        Eventually.until("the nodes follow one leader", () -> {
+            List<String> known = nodes.stream()
+                    .map(node -> send(running.get(node), "GET", Routes.READYZ, ""))
+                    .map(answer -> answer.statusCode() == 200
+                            ? answer.headers().firstValue("Varve-Leader").orElse("")
+                            : "")
+                    .map(header -> header.split("=", -1)[0])
+                    .distinct()
+                    .toList();
+            leader.set(known.getFirst());
+            return known.size() == 1 && nodes.contains(known.getFirst());
+        });
+        return leader.get();
+    }
+}
