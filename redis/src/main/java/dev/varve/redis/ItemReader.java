@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Group;
@@ -69,6 +70,13 @@ public final class ItemReader implements PartReader {
         Items items = Items.of(rows.type());
         this.from = items.from(rows);
         this.to = whole ? items.to(rows) : items.membersTo(rows);
+    }
+
+    /** Reads all items of a collection or a chunked string, from which an equal key can be built. */
+    public static PartReader whole(byte[] key, Rows rows) {
+        return rows.type() == KeyType.STRING
+                ? new StringItemReader(new ChunkedString(rows))
+                : new ItemReader(key, rows);
     }
 
     /**

@@ -1,19 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
 import java.util.List;
 
 /** Reads a collection or a chunked string that does not change, in parts. Not thread-safe. */
 public interface PartReader {
-
-    /** Reads all items, from which an equal key can be built. */
-    static PartReader of(byte[] key, Rows rows) {
-        return rows.type() == KeyType.STRING
-                ? new StringItemReader(new ChunkedString(rows))
-                : new ItemReader(key, rows);
-    }
 
     /** Returns whether a part follows. Every key has at least one. */
     boolean hasNext();

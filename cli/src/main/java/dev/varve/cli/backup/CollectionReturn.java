@@ -8,6 +8,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
+import dev.varve.redis.ItemReader;
 import dev.varve.redis.MergeReader;
 import dev.varve.redis.PartReader;
 import java.io.IOException;
@@ -45,7 +46,7 @@ final class CollectionReturn {
         Rows rows = lost.rows(key);
         this.key = key.key();
         this.type = rows.type().text();
-        this.items = PartReader.of(key.key(), rows);
+        this.items = ItemReader.whole(key.key(), rows);
     }
 
     /** See {@link ItemsDigest#text}. */

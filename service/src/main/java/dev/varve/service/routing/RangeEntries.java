@@ -10,6 +10,7 @@ import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.protocol.LongValue;
+import dev.varve.redis.ItemReader;
 import dev.varve.redis.PartReader;
 import dev.varve.redis.StringItem;
 import dev.varve.service.Permission;
@@ -144,7 +145,7 @@ public final class RangeEntries implements AutoCloseable {
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
-            parts = PartReader.of(key(), visibleRows());
+            parts = ItemReader.whole(key(), visibleRows());
             part = -1;
             return Step.NOTHING; // The first item may need memory.
         } catch (RuntimeException e) {
