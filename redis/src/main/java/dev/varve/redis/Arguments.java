@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.Numbers;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;

@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;

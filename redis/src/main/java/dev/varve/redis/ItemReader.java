@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.PartReader;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Layout;

@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;

@@ -3,6 +3,7 @@ package dev.varve.redis;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import java.lang.reflect.Proxy;

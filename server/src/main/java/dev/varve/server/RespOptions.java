@@ -1,6 +1,6 @@
 package dev.varve.server;
 
-import dev.varve.redis.Database;
+import dev.varve.commands.operations.Database;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

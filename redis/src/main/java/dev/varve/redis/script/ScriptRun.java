@@ -1,5 +1,6 @@
 package dev.varve.redis.script;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.DepthException;
@@ -13,7 +14,6 @@ import dev.varve.lua.library.StandardLibrary;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Call;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.Database;
 import dev.varve.redis.EmptyKey;
 import dev.varve.redis.MissingFeature;
 import dev.varve.redis.RedisCommand;

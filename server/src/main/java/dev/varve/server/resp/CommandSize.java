@@ -1,6 +1,6 @@
 package dev.varve.server.resp;
 
-import dev.varve.redis.Database;
+import dev.varve.commands.operations.Database;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.storage.memory.Allocator;
 

@@ -1,7 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
-import dev.varve.redis.Database;
+import dev.varve.commands.operations.Database;
 import dev.varve.service.Caller;
 import dev.varve.service.CountsReader;
 import dev.varve.service.Permission;

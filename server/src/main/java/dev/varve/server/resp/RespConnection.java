@@ -1,11 +1,11 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
-import dev.varve.redis.Database;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.RedisCommand;
 import dev.varve.server.metrics.OperationKind;

@@ -1,8 +1,8 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.Arguments;
-import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
 import dev.varve.redis.KeySearch;
 import dev.varve.redis.RandomKey;

@@ -1,7 +1,7 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.Database;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 

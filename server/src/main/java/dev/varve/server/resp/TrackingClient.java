@@ -1,8 +1,8 @@
 package dev.varve.server.resp;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.Operation;
-import dev.varve.redis.Database;
 import dev.varve.redis.Plan;
 import dev.varve.redis.script.UndeclaredReads;
 import dev.varve.server.net.PendingAnswer;

@@ -1,8 +1,8 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.Database;
 import dev.varve.service.waits.Tracking;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

@@ -1,11 +1,11 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.Condition;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.Database;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.Task;

@@ -1,8 +1,8 @@
 package dev.varve.server.traffic;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
-import dev.varve.redis.Database;
 import dev.varve.server.traffic.LoadWindow.Dimension;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

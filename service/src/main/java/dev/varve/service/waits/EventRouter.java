@@ -2,9 +2,9 @@ package dev.varve.service.waits;
 
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
-import dev.varve.redis.Database;
 import dev.varve.redis.Publishing;
 import dev.varve.service.waits.Feed.Event;
 import dev.varve.service.waits.Topics.Topic;

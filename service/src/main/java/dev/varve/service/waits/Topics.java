@@ -1,8 +1,8 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.users.ChannelRights;
 import dev.varve.commands.users.User;
-import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
 import dev.varve.storage.KeyRange;
 import java.util.Collection;

@@ -1,8 +1,8 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
-import dev.varve.redis.Database;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;

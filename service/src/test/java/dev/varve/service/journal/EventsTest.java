@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.MergePlan;
 import dev.varve.protocol.Event;
 import dev.varve.protocol.ShownKey;
-import dev.varve.redis.Database;
 import dev.varve.replication.members.NodeObserver.Predecessor;
 import dev.varve.service.AuditLog;
 import dev.varve.service.ServiceException;

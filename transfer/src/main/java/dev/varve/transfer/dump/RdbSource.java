@@ -1,9 +1,9 @@
 package dev.varve.transfer.dump;
 
 import dev.varve.client.CollectionPart;
+import dev.varve.commands.operations.Database;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.protocol.ParameterText;
-import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.storage.io.Environment;

@@ -1,4 +1,4 @@
-package dev.varve.redis;
+package dev.varve.commands.operations;
 
 import dev.varve.storage.KeyRange;
 import java.nio.charset.StandardCharsets;
