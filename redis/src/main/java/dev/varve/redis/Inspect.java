@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.NumberedRead;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
@@ -15,7 +16,9 @@ import java.util.function.Function;
  * and its negated length as the number. For a collection, the number is its size, and negative if it is large.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-record Inspect(byte[] key, int lengthMax) implements Operation.OnKey {
+record Inspect(byte[] key, int lengthMax) implements NumberedRead {
+
+    static final byte KIND = 4;
 
     /** With this limit, no string is read. */
     static final int NO_BYTES = -1;
@@ -38,6 +41,21 @@ record Inspect(byte[] key, int lengthMax) implements Operation.OnKey {
             return 0;
         }
         return result.type() == KeyType.STRING && result.number() >= 0 ? value.length : Math.abs(result.number());
+    }
+
+    @Override
+    public byte kind() {
+        return KIND;
+    }
+
+    @Override
+    public long first() {
+        return lengthMax;
+    }
+
+    @Override
+    public long second() {
+        return 0;
     }
 
     @Override

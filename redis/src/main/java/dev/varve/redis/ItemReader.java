@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.operations.ChunkedString;
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.PartReader;
 import dev.varve.commands.operations.Rows;
@@ -18,7 +19,7 @@ import java.util.function.Function;
  *
  * <p>Not thread-safe, but one thread may take over from another.
  */
-public final class ItemReader implements PartReader {
+public final class ItemReader implements CollectionTypes.PageReader {
 
     public static final int PART_BYTES = 256 << 10;
 
@@ -99,11 +100,12 @@ public final class ItemReader implements PartReader {
         return reader;
     }
 
-    /**
-     * Skips the items before a position. Called before the first part is read.
-     *
-     * @param position any bytes, usually the {@link #position} of an earlier reader; empty skips nothing
-     */
+    @Override
+    public long size() {
+        return Items.of(rows.type()).size(rows);
+    }
+
+    @Override
     public void seek(byte[] position) {
         if (!descending && Arrays.compareUnsigned(position, from) > 0) {
             from = position;
@@ -112,7 +114,7 @@ public final class ItemReader implements PartReader {
         }
     }
 
-    /** Returns where the next part begins. It stays valid if the collection changes. */
+    @Override
     public byte[] position() {
         return descending ? to : from;
     }

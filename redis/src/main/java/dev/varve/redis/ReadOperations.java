@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.NumberedRead;
 import dev.varve.commands.operations.Operation;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -11,8 +12,6 @@ public final class ReadOperations {
 
     private static final byte GET = 1;
     private static final byte REVISION = 2;
-    private static final byte SLICE = 3;
-    private static final byte INSPECT = 4;
     private static final byte ENCODED = 5;
 
     private static final int HEAD_BYTES = 1 + 2 * Long.BYTES;
@@ -24,8 +23,7 @@ public final class ReadOperations {
         return switch (operation) {
             case Operation.Get get -> encode(GET, get.returnsValue() ? 1 : 0, 0, get.key());
             case Operation.Revision revision -> encode(REVISION, 0, 0, revision.key());
-            case Slice slice -> encode(SLICE, slice.first(), slice.last(), slice.key());
-            case Inspect inspect -> encode(INSPECT, inspect.lengthMax(), 0, inspect.key());
+            case NumberedRead read -> encode(read.kind(), read.first(), read.second(), read.key());
             case EncodedOperation encoded -> encode(ENCODED, 0, 0, encoded.encode());
             default -> null;
         };
@@ -60,9 +58,7 @@ public final class ReadOperations {
         return switch (kind) {
             case GET -> new Operation.Get(rest, first != 0);
             case REVISION -> new Operation.Revision(rest);
-            case SLICE -> new Slice(rest, first, second);
-            case INSPECT -> new Inspect(rest, (int) first);
-            default -> throw new IllegalArgumentException("unknown kind of operation of a read: " + kind);
+            default -> decoder.decodeRead(kind, first, second, rest);
         };
     }
 }

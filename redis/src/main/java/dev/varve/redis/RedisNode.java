@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.UploadStep;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.NumberedRead;
 import dev.varve.commands.sharing.ThreadShare;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -71,11 +71,19 @@ public final class RedisNode implements EncodedOperation.Decoder {
             return switch (tag) {
                 case CALL -> RedisCall.decode(in, this);
                 case PUT_ITEMS -> MergeItems.decode(in);
-                case UploadStep.TAG -> UploadStep.decode(in);
                 default -> throw new IllegalArgumentException("unknown kind of encoded operation: " + tag);
             };
         } catch (BufferUnderflowException | CommandException e) {
             throw new IllegalArgumentException("a forwarded Redis command is malformed", e);
         }
+    }
+
+    @Override
+    public NumberedRead decodeRead(byte kind, long first, long second, byte[] key) {
+        return switch (kind) {
+            case Slice.KIND -> new Slice(key, first, second);
+            case Inspect.KIND -> new Inspect(key, (int) first);
+            default -> EncodedOperation.Decoder.super.decodeRead(kind, first, second, key);
+        };
     }
 }

@@ -2,7 +2,7 @@ package dev.varve.redis;
 
 import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.NumberedRead;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.StoredValue;
 import java.util.Arrays;
@@ -13,7 +13,19 @@ import java.util.List;
  * both are inclusive.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-public record Slice(byte[] key, long first, long last) implements Operation.OnKey {
+public record Slice(byte[] key, long first, long last) implements NumberedRead {
+
+    static final byte KIND = 3;
+
+    @Override
+    public byte kind() {
+        return KIND;
+    }
+
+    @Override
+    public long second() {
+        return last;
+    }
 
     /** Returns where the part begins in a string of this length. */
     public int offset(int length) {

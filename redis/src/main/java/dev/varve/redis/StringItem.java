@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.operations.Numbers;
-import dev.varve.storage.StoreOptions;
+import dev.varve.commands.operations.PartReader;
 import java.util.List;
 
 /**
@@ -17,8 +17,8 @@ public record StringItem(long offset, byte[] bytes, long stringLength) {
     /** The type of the parts that have such items. */
     public static final String TYPE = "string";
 
-    /** A longer string comes in parts. Released versions have none, so their tools get what they know. */
-    public static final int WHOLE_BYTES_MAX = StoreOptions.VALUE_BYTES_BOUND;
+    /** A longer string comes in parts. */
+    public static final int WHOLE_BYTES_MAX = PartReader.WHOLE_STRING_BYTES_MAX;
 
     public static final int BYTES = ItemReader.PART_BYTES;
 

@@ -103,24 +103,20 @@ public final class CoreServer implements AutoCloseable {
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
-        int stackBytes = features.stream().mapToInt(Feature::stackBytes).max().orElse(0);
+        DataTypes types = DataTypes.of(features);
         OwnedFiles files = OwnedFiles.of(environment.files(), options.data());
         Journal journal = new Journal(environment.with(files), options.data(), options.nodeId());
         NodeProfile profile = new NodeProfile(
-                options.store().maxLevel(),
-                certificates::inUse,
-                Node.decoder(features),
-                journal.events(),
-                options.valueLimits());
+                options.store().maxLevel(), certificates::inUse, types, journal.events(), options.valueLimits());
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         if (cluster != null && !options.electionTimeout().equals(ServerOptions.ELECTION_TIMEOUT_MIN)) {
             logger.info(
                     "The election timeout is {} ms", options.electionTimeout().toMillis());
         }
-        ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS, stackBytes);
+        ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS, types.stackBytes());
         ThreadShare share = new ThreadShare(options.readThreads());
         Executor sharedReads = task -> share.execute(reads, task);
-        ExecutorService shardWaits = Executors.newCachedThreadPool(newThreads("varve-shard-wait", stackBytes));
+        ExecutorService shardWaits = Executors.newCachedThreadPool(newThreads("varve-shard-wait", types.stackBytes()));
         Node node = null;
         ServedStore served = null;
         try {

@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.server.http.Endpoint;
 import java.util.List;
 
@@ -11,17 +10,9 @@ import java.util.List;
  */
 public interface Feature extends AutoCloseable {
 
-    /**
-     * Returns the decoder of the feature's operations, which other nodes forward to this one. Only one feature may have
-     * one, because an encoded operation does not name its feature.
-     */
-    default EncodedOperation.Decoder decoder() {
-        return EncodedOperation.Decoder.NONE;
-    }
-
-    /** Returns the stack that a thread needs to run those operations; 0 for the default of the JVM. */
-    default int stackBytes() {
-        return 0;
+    /** Returns the types of values that the feature adds. At most one feature may add some. */
+    default DataTypes types() {
+        return DataTypes.NONE;
     }
 
     /**

@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.checks.Checks;
 import dev.varve.server.http.Endpoints;
@@ -121,17 +120,6 @@ public final class Node {
                 features.stream().flatMap(feature -> feature.routes().stream()).toList());
     }
 
-    /** Returns the decoder of the one feature that has operations. */
-    static EncodedOperation.Decoder decoder(List<Feature> features) {
-        return features.stream()
-                .map(Feature::decoder)
-                .filter(decoder -> !decoder.equals(EncodedOperation.Decoder.NONE))
-                .reduce((_, _) -> {
-                    throw new IllegalArgumentException("two features have a decoder of operations");
-                })
-                .orElse(EncodedOperation.Decoder.NONE);
-    }
-
     /**
      * Checks the address of a port for clients, and lets a listener bind it.
      *
@@ -170,9 +158,10 @@ public final class Node {
         ShardLogs logs = new ShardLogs(served, pool, environment.allocator());
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         ClusterAdmin admin = new ClusterAdmin(served, audit);
+        DataTypes types = DataTypes.of(features);
         ShardReads reads = new ShardReads(
-                served, pool, options.readThreads(), loops.network().memory().large());
-        reads.answerOthers(decoder(features), audit);
+                served, pool, options.readThreads(), loops.network().memory().large(), types.collections());
+        reads.answerOthers(types, audit);
         KeyValueService keys = new KeyValueService(reads);
         Watches watches = new Watches(logs, keys);
         Services present = new Services(

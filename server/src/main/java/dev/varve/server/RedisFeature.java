@@ -1,8 +1,8 @@
 package dev.varve.server;
 
-import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.protocol.RespStatus;
 import dev.varve.protocol.Routes;
+import dev.varve.redis.RedisCollections;
 import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
 import dev.varve.replication.node.ServedStore;
@@ -64,13 +64,8 @@ public final class RedisFeature implements Feature {
     }
 
     @Override
-    public EncodedOperation.Decoder decoder() {
-        return scripts;
-    }
-
-    @Override
-    public int stackBytes() {
-        return Scripts.STACK_BYTES;
+    public DataTypes types() {
+        return new DataTypes(scripts, RedisCollections.TYPES, Scripts.STACK_BYTES);
     }
 
     @Override
@@ -135,7 +130,7 @@ public final class RedisFeature implements Feature {
         LibraryAdmin libraries = new LibraryAdmin(served, audit);
         scripts.node().setAudience(ClusterAudience.of(waits.channels(), served, questions, node.pool()));
         scripts.node().setCursors(new NodeCursors(served));
-        scripts.node().setStretches(node.reads().stretches());
+        scripts.node().setStretches(node.reads().spreads()::draw);
         scripts.functions().setLibraries(libraries::known);
         ScriptKill.answer(questions, scripts);
         ScriptExchange exchange = ScriptExchange.of(

@@ -3,6 +3,7 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.Routes;
+import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.network.Conditions;
@@ -122,11 +123,16 @@ class CoreAloneTest {
                 NODES.stream().filter(node -> !node.equals(leader)).toList();
         List<CoreServer> followers = others.stream().map(running::get).toList();
         runFiveOperations(followers.getFirst(), followers.getLast(), "before");
+        String uploaded = "x".repeat(StoreOptions.defaults().maxValueBytes() + 1); // Its steps are forwarded.
+        assertThat(send(followers.getFirst(), "PUT", "/v1/key?key=long", uploaded)
+                        .statusCode())
+                .isBetween(200, 204);
 
         cutOff(leader);
 
         assertThat(awaitLeader(others)).isNotEqualTo(leader);
         assertKeys(followers.getFirst(), "before");
+        assertThat(ok(followers.getLast(), "GET", "/v1/key?key=long", "")).hasSameSizeAs(uploaded);
         runFiveOperations(followers.getLast(), followers.getFirst(), "after");
     }
 

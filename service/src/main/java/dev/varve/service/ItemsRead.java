@@ -5,10 +5,9 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
-import dev.varve.redis.ItemReader;
-import dev.varve.redis.Items;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
@@ -22,6 +21,7 @@ public final class ItemsRead extends StagedRead {
     public static final int PAGE_BYTES = 2 << 20;
 
     private final byte[] key;
+    private final CollectionTypes types;
     private final ItemsQuery query;
     private final ItemsReader reader;
 
@@ -29,9 +29,10 @@ public final class ItemsRead extends StagedRead {
     private ItemsReader.@Nullable Page page;
     private long revision;
 
-    public ItemsRead(Reading reading, ItemsQuery query, ItemsReader reader) {
+    public ItemsRead(Reading reading, CollectionTypes types, ItemsQuery query, ItemsReader reader) {
         super(reading);
         this.key = query.key();
+        this.types = types;
         this.query = query;
         this.reader = reader;
     }
@@ -64,16 +65,14 @@ public final class ItemsRead extends StagedRead {
         }
         OverdueFields fields = new OverdueFields(reading, requireNonNull(snapshot));
         Rows rows = HashRows.visible(KeyRows.reading(keys, key, head), reading.replica::times, fields::hasPassed);
-        ItemReader members = query.groups()
-                ? ItemReader.groups(key, rows, query.descending(), query.limit())
-                : ItemReader.members(key, rows, query.descending(), query.limit());
+        CollectionTypes.PageReader members = types.pages(key, rows, query.groups(), query.descending(), query.limit());
         members.seek(query.position());
         requireMemory(PAGE_BYTES + 2L * members.longItemAhead()); // The row, and the strings that are cut from it.
         List<List<byte[]>> items = members.next();
         ItemsReader.Page found = new ItemsReader.Page(
                 key,
                 head.type(),
-                Items.of(head.type()).size(rows),
+                members.size(),
                 new RevisionToken(reading.store.incarnation(), stored.revision()),
                 reading.expiresInMillis(stored.deadlineMicros()),
                 items,

@@ -32,6 +32,15 @@ public interface EncodedOperation extends Operation {
             slice.get(bytes);
             return decode(bytes);
         }
+
+        /**
+         * Returns the read that has these fields.
+         *
+         * @throws IllegalArgumentException if there is no such kind
+         */
+        default NumberedRead decodeRead(byte kind, long first, long second, byte[] key) {
+            throw new IllegalArgumentException("unknown kind of operation of a read: " + kind);
+        }
     }
 
     byte[] encode();

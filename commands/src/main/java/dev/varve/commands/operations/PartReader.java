@@ -1,9 +1,13 @@
 package dev.varve.commands.operations;
 
+import dev.varve.storage.StoreOptions;
 import java.util.List;
 
 /** Reads a collection or a chunked string that does not change, in parts. Not thread-safe. */
 public interface PartReader {
+
+    /** A longer string comes in parts. Released versions have none, so their tools get what they know. */
+    int WHOLE_STRING_BYTES_MAX = StoreOptions.VALUE_BYTES_BOUND;
 
     /** Returns whether a part follows. Every key has at least one. */
     boolean hasNext();

@@ -1,6 +1,7 @@
 package dev.varve.redis.script;
 
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.NumberedRead;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.lua.Chunk;
@@ -247,6 +248,11 @@ public final class Scripts implements EncodedOperation.Decoder {
         } catch (BufferUnderflowException | CommandException e) {
             throw new IllegalArgumentException("a forwarded script is malformed", e);
         }
+    }
+
+    @Override
+    public NumberedRead decodeRead(byte kind, long first, long second, byte[] key) {
+        return node.decodeRead(kind, first, second, key);
     }
 
     // ---- For calls and runs ----

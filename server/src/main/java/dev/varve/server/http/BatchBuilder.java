@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
@@ -9,8 +10,6 @@ import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
-import dev.varve.redis.MergeItems;
-import dev.varve.redis.PutItems;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.service.RangeQuery;
@@ -60,6 +59,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     /** The length of the longest counter. */
     private static final int COUNTER_BYTES_MAX = 20;
 
+    private final CollectionTypes collections;
     private final KeyValueService service;
     private final SizeLimits limits;
     private final FairBudget memory;
@@ -88,6 +88,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
      * @param leaseBytes the memory that the request holds already
      */
     BatchBuilder(KeyValueService service, SizeLimits limits, FairBudget memory, Tenant tenant, long leaseBytes) {
+        this.collections = service.collections();
         this.service = service;
         this.limits = limits;
         this.memory = memory;
@@ -182,7 +183,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     @Override
     public void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
         addPart(key, items);
-        write.add(new PutItems(key, typeOf(type), part == 0, micros(timeToLive), items));
+        write.add(collections.writePart(key, typeOf(type), false, part == 0, micros(timeToLive), items));
     }
 
     @Override
@@ -191,7 +192,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
             throw malformed("A \"merge\" takes only collections, and no string.");
         }
         addPart(key, items);
-        write.add(new MergeItems(key, typeOf(type), part == 0, micros(timeToLive), items));
+        write.add(collections.writePart(key, typeOf(type), true, part == 0, micros(timeToLive), items));
     }
 
     private static KeyType typeOf(String text) {

@@ -1,5 +1,6 @@
 package dev.varve.service.routing;
 
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -215,10 +216,11 @@ sealed interface KeyQuestion extends Question {
     }
 
     /** See {@link ItemsRead}. */
-    record Items(ItemsQuery query, ItemsReader reader) implements KeyQuestion {
+    record Items(CollectionTypes types, ItemsQuery query, ItemsReader reader) implements KeyQuestion {
 
-        static Items read(BodyReader in, ItemsReader reader) {
-            return new Items(new ItemsQuery(in.longBytes(), in.longBytes(), in.i64(), in.flag(), in.flag()), reader);
+        static Items read(BodyReader in, CollectionTypes types, ItemsReader reader) {
+            return new Items(
+                    types, new ItemsQuery(in.longBytes(), in.longBytes(), in.i64(), in.flag(), in.flag()), reader);
         }
 
         @Override
@@ -235,7 +237,7 @@ sealed interface KeyQuestion extends Question {
 
         @Override
         public void begin(Reading reading) {
-            new ItemsRead(reading, query, reader).cacheStage();
+            new ItemsRead(reading, types, query, reader).cacheStage();
         }
 
         @Override

@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
-import dev.varve.redis.KeyStretches;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
@@ -24,7 +23,7 @@ import java.util.random.RandomGenerator;
  * <p>A spread only weighs the draws. The keys themselves are read with the user's rights and consistency. So the node
  * asks in its own name, and uses the former spread if a count is slow or fails. Thread-safe.
  */
-final class KeySpreads implements KeyStretches {
+public final class KeySpreads {
 
     private static final int SPREADS_MAX = 32;
 
@@ -73,7 +72,10 @@ final class KeySpreads implements KeyStretches {
         this.reads = reads;
     }
 
-    @Override
+    /**
+     * Returns a short stretch of keys. Its chance is its share of the keys that the user could lately read in the
+     * ranges. May wait for a count of these keys.
+     */
     public KeyRange draw(String name, List<KeyRange> ranges, RandomGenerator random) {
         User user = reads.others().access.user(name);
         return user == null

@@ -6,6 +6,7 @@ import dev.varve.commands.Condition;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.sharing.FairBudget;
@@ -65,7 +66,7 @@ public final class KeyValueService {
      * @param pool runs the reads that may wait for the disk
      */
     public KeyValueService(ServedStore served, ReadPool pool) {
-        this(new ShardReads(served, pool, 1, new FairBudget(Integer.MAX_VALUE, 0)));
+        this(new ShardReads(served, pool, 1, new FairBudget(Integer.MAX_VALUE, 0), CollectionTypes.NONE));
     }
 
     /** A service on the node that has these reads. */
@@ -114,6 +115,11 @@ public final class KeyValueService {
         } catch (StoreException e) {
             throw ServiceException.of(e);
         }
+    }
+
+    /** Returns the types of collections, whose parts a write may have. */
+    public CollectionTypes collections() {
+        return reads.collections;
     }
 
     /** Returns the lookup of the commands' shards. */
@@ -275,7 +281,7 @@ public final class KeyValueService {
 
     /** Reads one page of the members of a collection. The caller needs the right to read the key. */
     public void items(Caller caller, ItemsQuery query, ReadTerms terms, ItemsReader reader) {
-        KeyReads.start(reads, caller, terms, new KeyQuestion.Items(query, reader));
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Items(reads.collections, query, reader));
     }
 
     /**

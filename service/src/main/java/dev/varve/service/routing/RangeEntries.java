@@ -11,8 +11,6 @@ import dev.varve.commands.operations.PartReader;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.protocol.LongValue;
-import dev.varve.redis.ItemReader;
-import dev.varve.redis.StringItem;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadPool;
@@ -145,7 +143,7 @@ public final class RangeEntries implements AutoCloseable {
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
-            parts = ItemReader.whole(key(), visibleRows());
+            parts = reads.collections.parts(key(), visibleRows());
             part = -1;
             return Step.NOTHING; // The first item may need memory.
         } catch (RuntimeException e) {
@@ -198,7 +196,7 @@ public final class RangeEntries implements AutoCloseable {
     /** Tools hold each entry in memory. So a query for types or items gets a very long string like a collection. */
     private boolean needsParts() {
         boolean takesParts = query.shown() == RangeQuery.Shown.TYPES || query.shown() == RangeQuery.Shown.ITEMS;
-        return query.withValues() && takesParts && bytes() > StringItem.WHOLE_BYTES_MAX;
+        return query.withValues() && takesParts && bytes() > PartReader.WHOLE_STRING_BYTES_MAX;
     }
 
     /**

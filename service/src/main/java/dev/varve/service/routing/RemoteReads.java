@@ -95,7 +95,7 @@ final class RemoteReads implements ShardHost.Listener {
                 request.downloads = in.u8Or(0) == 1;
                 yield operations;
             }
-            case ReadCodec.ITEMS -> KeyQuestion.Items.read(in, request);
+            case ReadCodec.ITEMS -> KeyQuestion.Items.read(in, reads.collections, request);
             default -> ShardQuestion.read(kind, in, reads, caller.tenant(), terms);
         };
         RevisionToken known = question instanceof KeyQuestion.Value value ? value.known() : null;

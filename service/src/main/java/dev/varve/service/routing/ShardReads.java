@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.quotas.QuotaMeters;
@@ -13,7 +14,6 @@ import dev.varve.commands.shards.ReadLocks;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
-import dev.varve.redis.KeyStretches;
 import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
@@ -68,6 +68,7 @@ public final class ShardReads implements ReadRouter {
     final Tasks tasks;
     final ReplicaReads replicas = new ReplicaReads(this);
     final KeyCounter counter;
+    final CollectionTypes collections;
     final KeySpreads spreads = new KeySpreads(this);
 
     /** The snapshots that requests have not taken over. A front end may give up a request without notice. */
@@ -91,7 +92,8 @@ public final class ShardReads implements ReadRouter {
      * @param threads the size of the pool
      * @param memory the memory for large answers
      */
-    public ShardReads(ServedStore served, ReadPool pool, int threads, FairBudget memory) {
+    public ShardReads(ServedStore served, ReadPool pool, int threads, FairBudget memory, CollectionTypes collections) {
+        this.collections = collections;
         this.served = served;
         this.shards = Shards.of(served);
         this.pool = pool;
@@ -121,8 +123,8 @@ public final class ShardReads implements ReadRouter {
         quotas = meters;
     }
 
-    /** Returns the stretches for {@code RANDOMKEY} in transactions and scripts. */
-    public KeyStretches stretches() {
+    /** Returns where the keys of each user lie, for random draws. */
+    public KeySpreads spreads() {
         return spreads;
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -69,7 +70,7 @@ class ReadBytesTest {
     @BeforeEach
     void open(@TempDir Path data) {
         served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run);
-        reads = new ShardReads(served, new ReadPool(Runnable::run, 1), 1, new FairBudget(0, 0));
+        reads = new ShardReads(served, new ReadPool(Runnable::run, 1), 1, new FairBudget(0, 0), CollectionTypes.NONE);
     }
 
     @AfterEach
@@ -130,11 +131,20 @@ class ReadBytesTest {
                 .isFalse();
 
         ItemsQuery query = new ItemsQuery(key, bytes("p"), 3, true, false);
-        question("items", new KeyQuestion.Items(query, request()), in -> KeyQuestion.Items.read(in, request()));
+        question(
+                "items",
+                new KeyQuestion.Items(CollectionTypes.NONE, query, request()),
+                in -> KeyQuestion.Items.read(in, CollectionTypes.NONE, request()));
         ItemsReader.Page page = new ItemsReader.Page(
                 key, KeyType.HASH, 1, new RevisionToken(2, 3), 4, List.of(List.of(bytes("f"), bytes("v"))), bytes("n"));
-        answer("items found", reader -> new KeyQuestion.Items(query, reader), reader -> reader.items(page, 5, 6));
-        answer("items absent", reader -> new KeyQuestion.Items(query, reader), ReplicaRequest::absent);
+        answer(
+                "items found",
+                reader -> new KeyQuestion.Items(CollectionTypes.NONE, query, reader),
+                reader -> reader.items(page, 5, 6));
+        answer(
+                "items absent",
+                reader -> new KeyQuestion.Items(CollectionTypes.NONE, query, reader),
+                ReplicaRequest::absent);
     }
 
     private void shardQuestions() {

@@ -2,6 +2,7 @@ package dev.varve.service.routing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
@@ -22,7 +23,7 @@ class ShardReadsTest {
     void memoryAboveTheCapacityIsCountedWholeAndOnlyGrantedBesideLittle(@TempDir Path data) {
         FairBudget memory = new FairBudget(100, 0);
         try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run)) {
-            ShardReads reads = new ShardReads(served, new ReadPool(Runnable::run, 1), 1, memory);
+            ShardReads reads = new ShardReads(served, new ReadPool(Runnable::run, 1), 1, memory, CollectionTypes.NONE);
             Runnable free = reads.hold(Tenant.SYSTEM, 180);
             assertThat(memory.used()).isEqualTo(180);
             assertThat(reads.tryHold(Tenant.SYSTEM, 1)).isNull();
@@ -41,7 +42,7 @@ class ShardReadsTest {
         ThreadShare oneThread = new ThreadShare(1);
         ReadPool pool = new ReadPool(task -> oneThread.execute(reading::add, task), waiting::add, 100);
         try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run)) {
-            ShardReads reads = new ShardReads(served, pool, 1, new FairBudget(0, 0));
+            ShardReads reads = new ShardReads(served, pool, 1, new FairBudget(0, 0), CollectionTypes.NONE);
             for (int user = 0; user < 20; user++) {
                 assertThat(reads.waiting.begin(Tenant.user("u" + user), () -> {}))
                         .isTrue();
