@@ -1,4 +1,4 @@
-package dev.varve.redis;
+package dev.varve.service.routing;
 
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.NumberedRead;
