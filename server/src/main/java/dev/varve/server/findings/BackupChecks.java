@@ -8,6 +8,7 @@ import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.RepositoryStatus;
+import dev.varve.server.checks.Words;
 import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import java.time.Duration;
 import java.time.Instant;

@@ -8,6 +8,8 @@ import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ClusterStatus.Member;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.NodeReports;
+import dev.varve.server.checks.RootOutage;
+import dev.varve.server.checks.Words;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;

@@ -6,6 +6,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
 import dev.varve.protocol.NodeFacts;
+import dev.varve.server.checks.Words;
 import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.List;

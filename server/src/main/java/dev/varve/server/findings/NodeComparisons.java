@@ -4,6 +4,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.NodeFacts;
+import dev.varve.server.checks.Words;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -5,6 +5,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.commands.users.User;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.PrefixMistakes;
+import dev.varve.server.checks.Words;
 import java.util.Collection;
 import java.util.List;
 

@@ -5,6 +5,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.PrefixMistakes;
+import dev.varve.server.checks.Words;
 import dev.varve.service.quotas.QuotaUse;
 import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;

@@ -7,6 +7,7 @@ import dev.varve.protocol.Finding;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShardStatus.Retired;
+import dev.varve.server.checks.Words;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -13,6 +13,7 @@ import dev.varve.protocol.ShardStatus.Obstacle;
 import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.TopLoad;
+import dev.varve.server.checks.Words;
 import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
 import java.time.Instant;

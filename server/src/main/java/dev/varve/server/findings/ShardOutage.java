@@ -3,6 +3,7 @@ package dev.varve.server.findings;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
+import dev.varve.server.checks.Words;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

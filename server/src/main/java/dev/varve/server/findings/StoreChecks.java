@@ -6,6 +6,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.ReplicaComparison;
+import dev.varve.server.checks.Words;
 import dev.varve.storage.Health;
 import java.util.List;
 

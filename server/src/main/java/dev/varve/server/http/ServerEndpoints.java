@@ -4,7 +4,7 @@ import dev.varve.protocol.AcceptHeader;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.Routes;
-import dev.varve.server.findings.RootOutage;
+import dev.varve.server.checks.RootOutage;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Refusals;

@@ -1,4 +1,4 @@
-package dev.varve.server.findings;
+package dev.varve.server.checks;
 
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,4 +1,4 @@
-package dev.varve.server.findings;
+package dev.varve.server.checks;
 
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ClusterStatus.Member;
