@@ -1,4 +1,5 @@
 /** Decides conditional writes in one order. */
+@SuppressWarnings("module") // The named modules are compiled later, so javac cannot see them here.
 module dev.varve.commands {
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;

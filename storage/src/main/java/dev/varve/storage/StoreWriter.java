@@ -98,6 +98,12 @@ public final class StoreWriter {
         return Math.max(levelDue, state.clusterLevel());
     }
 
+    /** Returns the revision up to which the next write skips, or 0. */
+    public long gapEnd() {
+        RevisionGap gap = gapDue;
+        return gap == null ? 0 : gap.end();
+    }
+
     /** Returns a write with the level and the gap that are due. */
     private GroupCommit.Write logWrite(
             FrameEncoder frames,

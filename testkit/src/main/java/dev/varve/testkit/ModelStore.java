@@ -3,8 +3,8 @@ package dev.varve.testkit;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.Order;
+import dev.varve.storage.Store;
 import dev.varve.storage.WriteBatch;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.NavigableMap;
@@ -17,13 +17,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ModelStore {
 
-    private final List<List<Mutation>> writes = new ArrayList<>();
+    private final NavigableMap<Long, List<Mutation>> writes = new TreeMap<>();
     private NavigableMap<byte[], StoredEntry> entries = empty();
+    private long gapEnd;
 
     /** Returns an independent copy of this model. */
     public ModelStore copy() {
         ModelStore copy = new ModelStore();
-        copy.writes.addAll(writes);
+        copy.writes.putAll(writes);
+        copy.gapEnd = gapEnd;
         copy.entries = copy(entries);
         return copy;
     }
@@ -31,19 +33,31 @@ public final class ModelStore {
     /** Writes a batch and returns its revision. The first revision is 1. */
     public long write(WriteBatch batch) {
         List<Mutation> mutations = List.copyOf(batch.mutations());
-        writes.add(mutations);
-        apply(entries, mutations, writes.size());
-        return writes.size();
+        long revision = nextRevision();
+        writes.put(revision, mutations);
+        apply(entries, mutations, revision);
+        return revision;
     }
 
     /** Returns the revision of the last write, or 0 if there is none. */
     public long revision() {
-        return writes.size();
+        return writes.isEmpty() ? 0 : writes.lastKey();
+    }
+
+    /** Returns the revision that the next write gets. */
+    public long nextRevision() {
+        return Math.max(revision(), gapEnd) + 1;
+    }
+
+    /** Lets the next write skip the same revisions as that of a store which has just been opened. */
+    public void skipLike(Store store) {
+        gapEnd = store.writer().gapEnd();
     }
 
     /** Removes all writes after a revision. */
     public void truncate(long revision) {
-        writes.subList(Math.toIntExact(revision), writes.size()).clear();
+        writes.tailMap(revision, false).clear();
+        gapEnd = 0;
         entries = replay(revision);
     }
 
@@ -96,9 +110,7 @@ public final class ModelStore {
 
     private NavigableMap<byte[], StoredEntry> replay(long revision) {
         NavigableMap<byte[], StoredEntry> replayed = empty();
-        for (int i = 0; i < revision; i++) {
-            apply(replayed, writes.get(i), i + 1L);
-        }
+        writes.headMap(revision, true).forEach((each, mutations) -> apply(replayed, mutations, each));
         return replayed;
     }
 

@@ -63,29 +63,40 @@ class DeleteRangeTest {
                             ranges.close();
                             one = one.with(one.files());
                             ranges = CheckedStore.open(one, generator.options());
+                            model.skipLike(ranges.store());
                         }
                         if (random.nextInt(50) == 0) {
                             keys.store().compact();
                             ranges.store().compact();
                         }
                         if (i % 20 == 0) {
-                            assertSame(ranges.store(), keys.store(), generator);
+                            assertSame(ranges.store(), keys.store(), model, generator);
                         }
                     }
-                    assertSame(ranges.store(), keys.store(), generator);
+                    assertSame(ranges.store(), keys.store(), model, generator);
                     ranges.close();
                     keys.close();
                 });
     }
 
-    private static void assertSame(Store one, Store other, OperationGenerator generator) {
+    /** Only the first store is reopened, so the other one skips no revisions. */
+    private static void assertSame(Store ranges, Store keys, ModelStore model, OperationGenerator generator) {
         for (Order order : Order.values()) {
-            assertThat(CheckedStore.texts(CheckedStore.contents(one, order)))
-                    .isEqualTo(CheckedStore.texts(CheckedStore.contents(other, order)));
+            List<StoredEntry> found = CheckedStore.contents(ranges, order);
+            assertThat(CheckedStore.texts(found)).isEqualTo(CheckedStore.texts(model.range(KeyRange.all(), order)));
+            assertThat(withoutRevisions(CheckedStore.contents(keys, order))).isEqualTo(withoutRevisions(found));
         }
         for (byte[] key : generator.keys()) {
-            assertThat(one.keyRevision(key)).isEqualTo(other.keyRevision(key));
+            StoredEntry expected = model.get(key);
+            assertThat(ranges.keyRevision(key)).isEqualTo(expected == null ? 0 : expected.revision());
+            assertThat(keys.keyRevision(key) == 0).isEqualTo(expected == null);
         }
+    }
+
+    private static List<String> withoutRevisions(List<StoredEntry> entries) {
+        return entries.stream()
+                .map(entry -> new StoredEntry(entry.key(), entry.value(), 0, entry.deadlineMicros()).text())
+                .toList();
     }
 
     @Test

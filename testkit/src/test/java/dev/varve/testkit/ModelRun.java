@@ -149,7 +149,7 @@ final class ModelRun {
 
     private void writeManyAtOnce() {
         List<CompletableFuture<Long>> futures = new ArrayList<>();
-        long first = model.revision() + 1;
+        long first = model.nextRevision();
         for (int i = random.nextInt(8); i >= 0; i--) {
             WriteBatch batch = new WriteBatch().put(generator.key(), Arrays.copyOf(generator.value(), 1 + i));
             Durability durability = generator.durability();
@@ -346,6 +346,7 @@ final class ModelRun {
         long survived = store().revision();
         assertThat(survived).as("revision after a crash").isBetween(mustSurvive, model.revision());
         model.truncate(survived);
+        model.skipLike(store());
         durable = survived;
         accepted = survived;
         compareAll();

@@ -9,6 +9,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.format.FileKind;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.Ticker;
@@ -52,7 +53,7 @@ class NodeResourcesTest {
     private final Ticker ticker = () -> System.nanoTime() + skippedNanos.get();
     private final List<Store> opened = new ArrayList<>();
 
-    /** Threads whose name begins like this wait before they create or open a file. */
+    /** Threads whose name begins like this wait before they create or open a file, other than a scrub's position. */
     private volatile String heldThreads = "none";
 
     private final CompletableFuture<Void> released = new CompletableFuture<>();
@@ -64,7 +65,8 @@ class NodeResourcesTest {
         Class<?>[] type = {FileSystem.class};
         return (FileSystem) Proxy.newProxyInstance(getClass().getClassLoader(), type, (_, method, arguments) -> {
             if (Thread.currentThread().getName().startsWith(heldThreads)
-                    && List.of("create", "openForRead").contains(method.getName())) {
+                    && List.of("create", "openForRead").contains(method.getName())
+                    && !arguments[0].toString().contains(FileName.SCRUB)) {
                 held.incrementAndGet();
                 released.join();
             }

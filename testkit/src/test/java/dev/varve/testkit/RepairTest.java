@@ -49,8 +49,9 @@ class RepairTest {
         return SimulatedEnvironment.on(new SimulatedFileSystem(disk), seed);
     }
 
+    /** Skips no revisions, so that two copies of a store stay like replicas. */
     private static Store open(SimulatedEnvironment machine) {
-        return CheckedStore.openUnchecked(machine, Scenario.OPTIONS);
+        return Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment());
     }
 
     /** Writes the same to both; their files go different ways, since only one of them merges at times of its own. */

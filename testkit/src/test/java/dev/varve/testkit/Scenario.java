@@ -11,6 +11,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.RevisionGap;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -110,6 +111,7 @@ final class Scenario {
     void run() {
         for (int life = 0; life < LIVES; life++) {
             try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
+                model.skipLike(store);
                 int i = 0;
                 for (WriteBatch batch : writes(life)) {
                     Durability durability = durability(i++);
@@ -236,6 +238,7 @@ final class Scenario {
         long survived = store.revision();
         assertThat(survived).as("revision that was found").isBetween(mustSurvive, model.revision());
         model.truncate(survived);
+        model.skipLike(store);
         accepted = survived;
         assertContents(store, model.at(survived));
     }
@@ -253,7 +256,8 @@ final class Scenario {
             long survived = store.revision();
             assertThat(survived).as("revision that was found").isBetween(mustSurvive, model.revision());
             assertContents(store, model.at(survived));
-            assertThat(store.put(PROBE, PROBE)).isEqualTo(survived + 1);
+            long next = Math.max(survived, store.writer().gapEnd()) + 1;
+            assertThat(store.put(PROBE, PROBE)).isEqualTo(next);
             assertThat(store.get(PROBE)).isEqualTo(PROBE);
         }
         CheckedStore.checkLeftOvers(machine);
@@ -266,8 +270,8 @@ final class Scenario {
         try (Store store = CheckedStore.openUnchecked(machine, OPTIONS)) {
             long survived = store.revision();
             StoredEntry probe = StoredEntry.of(store.find(PROBE));
-            long written = probe == null ? survived : probe.revision() - 1;
-            assertThat(survived).as("nothing behind the probe").isIn(written, written + 1);
+            long written = probe == null ? survived : revisionBefore(store, probe.revision());
+            assertThat(survived).as("nothing behind the probe").isEqualTo(probe == null ? written : probe.revision());
             assertThat(written).as("revision that was found").isBetween(mustSurvive, model.revision());
             List<StoredEntry> expected = new ArrayList<>(model.at(written).range(KeyRange.all(), Order.ASCENDING));
             if (probe != null) {
@@ -278,6 +282,11 @@ final class Scenario {
                     .isEqualTo(CheckedStore.texts(expected));
         }
         CheckedStore.checkLeftOvers(machine);
+    }
+
+    private static long revisionBefore(Store store, long revision) {
+        RevisionGap gap = store.state().gaps().around(revision - 1);
+        return gap == null ? revision - 1 : gap.start();
     }
 
     private static void assertContents(Store store, ModelStore.View expected) {
