@@ -571,6 +571,7 @@ class CatchUpTest {
             cluster.disk(rebuilt).watch(call -> {
                 if (call.thread().startsWith("varve-node")
                         && call.kind() == CallKind.CREATE
+                        && !call.path().toString().contains(FileName.PROGRESS) // The old member writes it as it stops.
                         && lacking.compareAndSet(true, false)) {
                     throw new OutOfMemoryError("unable to create native thread");
                 }
