@@ -447,7 +447,7 @@ class ShardedFeedsTest {
         RedisSocket client = redis(node);
 
         assertThat(call(client, "PUBSUB NUMSUB z-news")).endsWith(":2");
-        assertThat(call(client, "PUBLISH z-news hello")).isEqualTo(":1");
+        assertThat(call(client, "PUBLISH z-news hello")).isEqualTo(":2");
         assertThat(remote.reply()).endsWith("hello");
         call(client, "SET z-session 1 PX 20");
         call(client, "SET b-session 1 PX 20");
