@@ -143,6 +143,7 @@ public final class ServiceException extends RuntimeException {
     }
 
     /** Returns the finer reason of the failure, or null. */
+    @SuppressWarnings("exports") // FailureReason is exported only to some modules.
     public @Nullable FailureReason reason() {
         return FailureReason.of(origin());
     }
