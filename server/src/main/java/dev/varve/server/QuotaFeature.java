@@ -6,7 +6,7 @@ import dev.varve.server.http.QuotaEndpoints;
 import dev.varve.server.metrics.QuotaMetrics;
 import dev.varve.server.net.Services;
 import dev.varve.service.admin.Questions;
-import dev.varve.service.admin.QuotaAdmin;
+import dev.varve.service.quotas.QuotaAdmin;
 import dev.varve.service.quotas.QuotaKeeper;
 import java.util.List;
 import java.util.Objects;

@@ -17,7 +17,7 @@ import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
-import dev.varve.service.admin.QuotaAdmin;
+import dev.varve.service.quotas.QuotaAdmin;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;

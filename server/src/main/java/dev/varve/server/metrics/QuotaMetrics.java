@@ -2,7 +2,7 @@ package dev.varve.server.metrics;
 
 import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.service.admin.QuotaAdmin;
+import dev.varve.service.quotas.QuotaAdmin;
 import dev.varve.service.quotas.QuotaUse;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot;

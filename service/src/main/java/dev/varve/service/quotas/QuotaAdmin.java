@@ -1,4 +1,4 @@
-package dev.varve.service.admin;
+package dev.varve.service.quotas;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.quotas.Quota;
@@ -15,8 +15,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
-import dev.varve.service.quotas.QuotaKeeper;
-import dev.varve.service.quotas.QuotaUse;
+import dev.varve.service.admin.UserAdmin;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
