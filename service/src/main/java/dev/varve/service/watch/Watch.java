@@ -185,7 +185,8 @@ public final class Watch {
 
     /**
      * Returns whether {@link #next} would find nothing now, because the watch needs its admission, another node or the
-     * value of a chunked string, or a shard must settle a write. {@link Watcher#behind} is then called when it may go on.
+     * value of a chunked string, or a shard must settle a write. {@link Watcher#behind} is then called when it may go
+     * on.
      */
     public boolean waits() {
         waiting = waiting
