@@ -24,7 +24,7 @@ import org.junit.jupiter.api.parallel.Isolated;
  * The bookkeeping of a store grows no faster than its data. The model has as many flushes and tables as a store of
  * random keys with values of 1 KiB, and more segments. But a flush has 1,000 small values instead of 31,000 large ones.
  *
- * <p>It stands for 30 GB. {@code -Dvarve.model.gigabytes=1000} takes 12 GB of disk and over ten minutes.
+ * <p>It stands for 30 GB. {@code -Dvarve.model.gigabytes=1000} takes 12 GB of disk and over 20 minutes.
  */
 @Tag("proof")
 @Isolated // It measures the heap of the process.
