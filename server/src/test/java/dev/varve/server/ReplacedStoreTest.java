@@ -144,6 +144,7 @@ class ReplacedStoreTest {
                 ExecutorService reads = Executors.newCachedThreadPool()) {
             List<Consumer<Outcome>> written = new ArrayList<>();
             AtomicBoolean failing = new AtomicBoolean();
+            AtomicBoolean serving = new AtomicBoolean();
             CountDownLatch failed = new CountDownLatch(1);
             ServedStore served = overriding(new StandaloneStore(store, "a", reads), (method, arguments) -> {
                 switch (method) {
@@ -155,7 +156,11 @@ class ReplacedStoreTest {
                         }
                         return true;
                     }
-                    case "view" -> throw new IllegalStateException("a defect");
+                    case "view" -> {
+                        if (serving.get()) {
+                            throw new IllegalStateException("a defect");
+                        }
+                    }
                     case "isCurrent" -> throw new StoreException(StoreException.Kind.CLOSED, "another store comes");
                     case "leader" -> {
                         if (failing.getAndSet(false)) {
@@ -174,6 +179,7 @@ class ReplacedStoreTest {
                             .build(),
                     served,
                     reads);
+            serving.set(true);
             try (RawClient unlucky = new RawClient(ports.http().address());
                     RawClient other = new RawClient(ports.http().address())) {
                 unlucky.send(RawClient.put("a", "x") + head("GET /v1/cluster"));

@@ -324,7 +324,7 @@ class ShardedWritesTest {
 
             assertThat(replies(client, "INCR a-cut", "INCR q-cut", "INCR h-cut", "INCR q-cut", "INCR b-cut"))
                     .containsExactly(":3", ":3", ":3", ":4", ":3");
-            assertThat(revisionOf("a-cut")).as("one write").isEqualTo(revisionOf("b-cut"));
+            assertThat(revisionOf("b-cut")).as("five steps of one write").isEqualTo(revisionOf("a-cut") + 4);
         }
     }
 

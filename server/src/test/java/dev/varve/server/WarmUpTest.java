@@ -35,6 +35,7 @@ class WarmUpTest {
         return Thread.getAllStackTraces().keySet().stream()
                 .map(Thread::getName)
                 .filter(name -> name.startsWith("varve-"))
+                .filter(name -> !name.startsWith("varve-shard-send-")) // They outlive the shards of other tests.
                 .toList();
     }
 
