@@ -83,6 +83,7 @@ final class ForeignKeys {
     private void note(byte[] key, long valueBytes, Predicate<byte[]> isSigned) {
         if (!isSigned.test(key)
                 && !Marker.isKey(key)
+                && !Ticket.isKey(key)
                 && ranges.stream().anyMatch(range -> !isBefore(key, range.start()) && !isBefore(range.end(), key))
                 && !announced.remove(Signatures.announcement(key, valueBytes))) {
             name(Keys.show(key));
