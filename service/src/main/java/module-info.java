@@ -19,6 +19,7 @@ module dev.varve.service {
     exports dev.varve.service.journal;
     exports dev.varve.service.quotas;
     exports dev.varve.service.routing;
+    exports dev.varve.service.shardfeeds;
     exports dev.varve.service.uploads;
     exports dev.varve.service.waits;
     exports dev.varve.service.watch;

@@ -20,7 +20,7 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.journal.Journal;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.routing.ShardReads;
@@ -62,7 +62,7 @@ public final class Node {
     /** Null until the store is open. */
     private volatile @Nullable OpenStore open;
 
-    private record OpenStore(ServedStore served, ShardReads reads, ShardLogs logs, Services services) {}
+    private record OpenStore(ServedStore served, ShardReads reads, NodeLogs logs, Services services) {}
 
     /**
      * Binds the ports, before there is a store.
@@ -155,7 +155,7 @@ public final class Node {
     void serve(ServedStore served, Journal journal, @Nullable String adminSecret, List<Gauge> more) {
         served.addListener(syncs);
         loops.network().traffic().explainBy(_ -> served.replica());
-        ShardLogs logs = new ShardLogs(served, pool, environment.allocator());
+        NodeLogs logs = new NodeLogs(served, pool, environment.allocator());
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         ClusterAdmin admin = new ClusterAdmin(served, audit);
         DataTypes types = DataTypes.of(features);
@@ -247,7 +247,7 @@ public final class Node {
     }
 
     /** The access of watches and other readers of changes to the logs. The store must be open. */
-    public ShardLogs logs() {
+    public NodeLogs logs() {
         return open().logs();
     }
 

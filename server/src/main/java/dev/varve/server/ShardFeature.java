@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.service.shardfeeds.ShardLogs;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.findings.ShardFindings;
 import dev.varve.server.http.Endpoint;
@@ -46,6 +47,7 @@ public final class ShardFeature implements Feature {
         traffic.explainBy(keys -> !shards.isSharded() || keys.isEmpty()
                 ? served.replica()
                 : shards.host().replica(shards.map().shardWith(keys.getFirst()).id()));
+        ShardLogs.install(node.logs());
         ShardControl started = new ShardControl(shards, services.audit());
         control = started;
         services.metrics().add(() -> ShardMetrics.collect(served, traffic.busiest()::report));

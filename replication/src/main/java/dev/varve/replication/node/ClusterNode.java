@@ -296,6 +296,11 @@ public final class ClusterNode implements ServedStore {
     }
 
     @Override
+    public int electionMillis() {
+        return options.electionMillis();
+    }
+
+    @Override
     public ShardHost shards() {
         return host;
     }

@@ -7,6 +7,7 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.Times;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.members.ClusterView;
@@ -53,6 +54,15 @@ public interface Replica {
     /** Returns the time that linearizable reads have spent in their rounds, summed over all reads so far. */
     default long roundNanos() {
         return 0;
+    }
+
+    /**
+     * Returns the keys that the store has now. A reader checks this <em>after</em> it has read.
+     *
+     * @throws StoreException if the row with the descriptor cannot be read
+     */
+    default Descriptor descriptor() {
+        return Descriptor.UNSHARDED;
     }
 
     /** Returns what hides overdue keys in the store. */

@@ -51,6 +51,11 @@ public interface ServedStore extends AutoCloseable {
             long deadlineNanos,
             Consumer<@Nullable StoreException> callback);
 
+    /** Returns the election timeout of this node; 0 on a single server. */
+    default int electionMillis() {
+        return 0;
+    }
+
     /** Returns the time on the ticker, by which deadlines are measured. */
     default long nanos() {
         return replica().store().state().environment().ticker().nanos();

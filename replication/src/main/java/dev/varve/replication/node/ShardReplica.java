@@ -1,6 +1,7 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.SystemRows;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.raft.Transfers;
@@ -24,6 +25,11 @@ public interface ShardReplica extends Replica {
 
     /** Returns the descriptor and the prepared keys, which a reader checks after it has read. */
     ShardView shardView();
+
+    @Override
+    default Descriptor descriptor() {
+        return shardView().descriptor();
+    }
 
     /** Returns the name of the node that leads the group; null if it is unknown. */
     @Nullable

@@ -39,15 +39,15 @@ public final class Interest {
     }
 
     /** Returns an interest in no key. */
-    static Interest of(Kind kind) {
+    public static Interest of(Kind kind) {
         return new Interest(kind, LENGTH_MAX);
     }
 
-    Kind kind() {
+    public Kind kind() {
         return kind;
     }
 
-    boolean has(byte[] key) {
+    public boolean has(byte[] key) {
         byte[] below = prefixes.floor(key);
         return below != null && begins(key, below);
     }
@@ -57,7 +57,7 @@ public final class Interest {
     }
 
     /** Returns an interest that also has the keys with a prefix. It is this one if that has them already. */
-    Interest with(byte[] prefix) {
+    public Interest with(byte[] prefix) {
         if (has(prefix)) {
             return this;
         }
@@ -84,12 +84,12 @@ public final class Interest {
     }
 
     @SuppressWarnings("EnumOrdinal") // The kinds say so.
-    void write(BodyWriter out) {
+    public void write(BodyWriter out) {
         out.u8(kind.ordinal()).u8(prefixes.size());
         prefixes.forEach(out::shortBytes);
     }
 
-    static Interest read(BodyReader in) {
+    public static Interest read(BodyReader in) {
         Interest interest = of(Kind.values()[in.u8()]);
         for (int left = in.u8(); left > 0; left--) {
             interest.add(in.shortBytes());

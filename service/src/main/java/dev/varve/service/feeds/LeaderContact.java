@@ -26,7 +26,7 @@ public final class LeaderContact {
     /** Time beyond this between two rounds is no silence, since nobody has asked. The process may have been paused. */
     private static final long UNASKED_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final Duration patience;
     private final Map<Integer, Rounds> byLog = new ConcurrentHashMap<>();
 
@@ -49,7 +49,7 @@ public final class LeaderContact {
             long asked = askedNanos.get();
             if (nowNanos - asked >= ROUND_INTERVAL_NANOS && askedNanos.compareAndSet(asked, nowNanos)) {
                 confirmedNanos.addAndGet(Math.max(0, nowNanos - asked - UNASKED_NANOS));
-                logs.confirm(List.of(keys), nowNanos + silence.limitNanos(), (_, failure) -> {
+                logs.ranges().confirm(List.of(keys), nowNanos + silence.limitNanos(), (_, failure) -> {
                     if (failure == null) {
                         confirmedNanos.accumulateAndGet(nowNanos, LeaderContact::later);
                     }
@@ -59,10 +59,9 @@ public final class LeaderContact {
     }
 
     /** @param patience how long no round may succeed. {@link Silence} adds to it */
-    public LeaderContact(ShardLogs logs, Duration patience) {
+    public LeaderContact(NodeLogs logs, Duration patience) {
         this.logs = logs;
         this.patience = patience;
-        logs.forgetGoneIn(byLog);
     }
 
     /** Returns how long no round may succeed. */
@@ -77,16 +76,25 @@ public final class LeaderContact {
      * @return a range for which no round has succeeded for too long, or null
      */
     public @Nullable Descriptor silentIn(KeyRange keys, long sinceNanos, long nowNanos) {
-        for (Descriptor range : logs.shardsIn(keys)) {
-            Rounds rounds = byLog.computeIfAbsent(range.id(), _ -> new Rounds(nowNanos));
+        RangeLogs ranges = logs.ranges();
+        for (Descriptor range : ranges.rangesIn(keys)) {
+            Rounds rounds = rounds(range.id(), nowNanos);
             rounds.askIfDue(range.range(), nowNanos);
             long silentNanos = later(rounds.confirmedNanos.get(), sinceNanos);
             if (nowNanos - silentNanos > 2 * ROUND_INTERVAL_NANOS
-                    && rounds.silence.isTooLong(silentNanos, nowNanos, logs.isHeldByJob(range.id()))) {
+                    && rounds.silence.isTooLong(silentNanos, nowNanos, ranges.isHeldByJob(range.id()))) {
                 return range;
             }
         }
         return null;
+    }
+
+    /** Each new range is a chance to forget those that nobody asks for, such as the sources of merges. */
+    private Rounds rounds(int range, long nowNanos) {
+        if (!byLog.containsKey(range)) {
+            byLog.values().removeIf(old -> nowNanos - old.askedNanos.get() > old.silence.limitNanos());
+        }
+        return byLog.computeIfAbsent(range, _ -> new Rounds(nowNanos));
     }
 
     private static long later(long oneNanos, long otherNanos) {

@@ -44,7 +44,7 @@ public final class LogFollower implements AutoCloseable {
     public interface Listener {
 
         /** Reads the next record of a feed. Returns false if none is at hand, or this round has had enough. */
-        boolean next(ShardFeed feed);
+        boolean next(LogFeed feed);
 
         /** The listener has read a record of the write with this commit revision. */
         default void recordEnded(long revision) {}
@@ -75,14 +75,14 @@ public final class LogFollower implements AutoCloseable {
         void roundEnded();
     }
 
-    /** A task that waits until the feeds have reached the confirmed revisions of their shards. */
+    /** A task that waits until the feeds have reached the confirmed revisions of their logs. */
     private record Awaited(
             List<KeyRange> keys,
-            List<ShardLogs.Confirmed> shards,
+            List<RangeLogs.Confirmed> confirmed,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> task) {}
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final LeaderContact leaders;
     private final Listener listener;
     private final OwnedThread thread;
@@ -90,13 +90,13 @@ public final class LogFollower implements AutoCloseable {
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
 
     // The following fields belong to the thread.
-    private final ShardFeeds feeds;
+    private final LogFeeds feeds;
     private final List<Awaited> awaited = new ArrayList<>();
 
     /** Since when the keys of each feed are followed for clients. */
     private final Map<KeyRange, Long> followedNanos = new HashMap<>();
 
-    private @Nullable ShardFeed visited;
+    private @Nullable LogFeed visited;
     private long position;
 
     /** Whether this round has opened feeds that it has not read. The next round then follows at once. */
@@ -114,12 +114,12 @@ public final class LogFollower implements AutoCloseable {
      * @param leaders decides when the listener is {@linkplain Listener#cutOff cut off}
      * @param kind what the listener needs of the writes
      */
-    public LogFollower(String name, ShardLogs logs, LeaderContact leaders, Interest.Kind kind, Listener listener) {
+    public LogFollower(String name, NodeLogs logs, LeaderContact leaders, Interest.Kind kind, Listener listener) {
         this.leaders = leaders;
         this.logs = logs;
         this.listener = listener;
         this.thread = new OwnedThread(name, this::run);
-        this.feeds = new ShardFeeds(logs, Tenant.SYSTEM, kind, this::wanted, thread::wake);
+        this.feeds = new LogFeeds(logs, Tenant.SYSTEM, kind, this::wanted, thread::wake);
     }
 
     private Stream<KeyRange> wanted() {
@@ -145,40 +145,41 @@ public final class LogFollower implements AutoCloseable {
     public void whenCurrent(
             Supplier<List<KeyRange>> keys, long withinNanos, Consumer<@Nullable ServiceException> task) {
         long deadlineNanos = logs.nanos() + withinNanos;
-        List<KeyRange> ranges = logs.toFollow(keys);
-        logs.confirm(
-                ranges,
-                deadlineNanos,
-                (shards, failure) -> execute(() -> {
-                    if (failure == null) {
-                        awaited.add(new Awaited(ranges, shards, deadlineNanos, task));
-                        ranges.forEach(this::follow);
-                    } else {
-                        task.accept(failure);
-                    }
-                }));
+        List<KeyRange> ranges = logs.ranges().toFollow(keys);
+        logs.ranges()
+                .confirm(
+                        ranges,
+                        deadlineNanos,
+                        (confirmed, failure) -> execute(() -> {
+                            if (failure == null) {
+                                awaited.add(new Awaited(ranges, confirmed, deadlineNanos, task));
+                                ranges.forEach(this::follow);
+                            } else {
+                                task.accept(failure);
+                            }
+                        }));
     }
 
     /** Gives the listener the later writes of some keys too. For the thread, like the following methods. */
     public void follow(KeyRange keys) {
-        follow(keys, ShardFeed.NOW);
+        follow(keys, LogFeed.NOW);
     }
 
     /** Like the other method. A feed that is opened for these keys begins after a position. */
     public void follow(KeyRange keys, long after) {
-        List<ShardFeed> before = feeds.all();
-        feeds.addShards(keys, after);
+        List<LogFeed> before = feeds.all();
+        feeds.addWhole(keys, after);
         feeds.want(keys);
         hasNewFeeds |= feeds.all().size() > before.size();
     }
 
     /** Returns the feeds that the listener gets its writes from. */
-    public ShardFeeds feeds() {
+    public LogFeeds feeds() {
         return feeds;
     }
 
     /** Returns the feed whose record the listener is being shown. */
-    public ShardFeed visited() {
+    public LogFeed visited() {
         return Objects.requireNonNull(visited);
     }
 
@@ -211,8 +212,8 @@ public final class LogFollower implements AutoCloseable {
             guard(() -> review(now));
             boolean busy = false;
             hasNewFeeds = false;
-            List<ShardFeed> open = feeds.all();
-            for (ShardFeed feed : open) {
+            List<LogFeed> open = feeds.all();
+            for (LogFeed feed : open) {
                 busy |= catchUp(feed);
             }
             due.forEach(LogFollower::guard);
@@ -236,16 +237,16 @@ public final class LogFollower implements AutoCloseable {
         }
         reviewedNanos = now;
         isReviewed = true;
-        if (feeds.all().stream().noneMatch(ShardFeed::isWholeLog)) {
+        if (feeds.all().stream().noneMatch(LogFeed::isWholeLog)) {
             feeds.keepWanted();
-            wanted().forEach(keys -> feeds.addShards(keys, ShardFeed.NOW));
+            wanted().forEach(keys -> feeds.addWhole(keys, LogFeed.NOW));
         }
     }
 
     /** Gives the new writes of a feed to the listener, and returns whether there were any. */
-    private boolean catchUp(ShardFeed feed) {
+    private boolean catchUp(LogFeed feed) {
         try {
-            boolean begins = feed.position() == ShardFeed.NOW;
+            boolean begins = feed.position() == LogFeed.NOW;
             long from = position;
             visited = feed;
             feed.refresh();
@@ -253,7 +254,7 @@ public final class LogFollower implements AutoCloseable {
                 position++;
                 listener.recordEnded(feed.commitRevision());
             }
-            if (begins && feed.position() != ShardFeed.NOW) {
+            if (begins && feed.position() != LogFeed.NOW) {
                 failing = false;
                 listener.skipped(feed.keys());
             }
@@ -268,7 +269,7 @@ public final class LogFollower implements AutoCloseable {
     private void runAwaited(long now) {
         List<Runnable> due = new ArrayList<>();
         awaited.removeIf(each -> {
-            boolean reached = each.shards.stream().allMatch(shard -> hasReached(shard, each.keys));
+            boolean reached = each.confirmed.stream().allMatch(range -> hasReached(range, each.keys));
             return (reached || now - each.deadlineNanos >= 0)
                     && due.add(() -> each.task.accept(reached ? null : behind()));
         });
@@ -276,10 +277,10 @@ public final class LogFollower implements AutoCloseable {
     }
 
     /** The feeds of a parent reach a child's revisions only at the split, and those of a child are beyond them. */
-    private boolean hasReached(ShardLogs.Confirmed confirmed, List<KeyRange> keys) {
+    private boolean hasReached(RangeLogs.Confirmed confirmed, List<KeyRange> keys) {
         for (KeyRange range : keys) {
-            if (range.overlaps(confirmed.shard().range())) {
-                List<ShardFeed> own = feeds.overlapping(confirmed.shard().clip(range));
+            if (range.overlaps(confirmed.range().range())) {
+                List<LogFeed> own = feeds.overlapping(confirmed.range().clip(range));
                 if (own.isEmpty() || own.stream().anyMatch(feed -> feed.position() < confirmed.revision())) {
                     return false;
                 }
@@ -296,7 +297,7 @@ public final class LogFollower implements AutoCloseable {
 
     private void awaitWork(boolean busy) {
         try {
-            feeds.fetch(busy ? ShardFeed::isRemote : feed -> true);
+            feeds.fetch(busy ? LogFeed::isRemote : feed -> true);
             if (busy) {
                 thread.await(PAUSE_NANOS);
             } else if (!feeds.needsAwait()) {
@@ -313,7 +314,7 @@ public final class LogFollower implements AutoCloseable {
         }
     }
 
-    private void failed(ShardFeed feed, Throwable cause) {
+    private void failed(LogFeed feed, Throwable cause) {
         boolean isKnown = cause instanceof StoreException || cause instanceof ServiceException;
         if (!failing && isKnown) { // Such as a store that another one replaces.
             logger.info("Waiting clients cannot follow the log for now: {}", cause.getMessage());
@@ -327,12 +328,12 @@ public final class LogFollower implements AutoCloseable {
     }
 
     /** Asks for the leaders once a second. Otherwise a node that is cut off would look like one without writes. */
-    private void askLeaders(List<ShardFeed> open, long now) {
+    private void askLeaders(List<LogFeed> open, long now) {
         if (!listener.hasClients() || (askedNanos != 0 && now - askedNanos < SECOND_NANOS)) {
             return;
         }
         askedNanos = now;
-        List<KeyRange> followed = open.stream().map(ShardFeed::keys).toList();
+        List<KeyRange> followed = open.stream().map(LogFeed::keys).toList();
         followedNanos.keySet().retainAll(followed);
         for (KeyRange keys : followed) {
             if (leaders.silentIn(keys, followedNanos.computeIfAbsent(keys, _ -> now), now) != null) {

@@ -44,7 +44,7 @@ public final class Silence {
     /**
      * Returns whether a silence has exceeded the limit. The caller repeats this while the silence lasts.
      *
-     * @param isHeld see {@link ShardLogs#isHeldByJob}
+     * @param isHeld see {@link RangeLogs#isHeldByJob}
      */
     public boolean isTooLong(long sinceNanos, long nowNanos, boolean isHeld) {
         if (isHeld) {

@@ -9,9 +9,9 @@ import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFeed;
 import dev.varve.service.feeds.LogFollower;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.waits.Topics.Topic;
 import dev.varve.storage.KeyRange;
 import java.util.EnumMap;
@@ -75,7 +75,7 @@ public final class Channels implements AutoCloseable {
     }
 
     /** @param databases the number of Redis databases, by which notifications name keys */
-    public Channels(ShardLogs logs, WaitingMemory memory, int databases) {
+    public Channels(NodeLogs logs, WaitingMemory memory, int databases) {
         this.memory = memory;
         this.topics = new Topics(name -> logs.served().users().known().named(name));
         this.follower = new LogFollower(
@@ -396,7 +396,7 @@ public final class Channels implements AutoCloseable {
     private final class Published implements LogFollower.Listener {
 
         @Override
-        public boolean next(ShardFeed feed) {
+        public boolean next(LogFeed feed) {
             return feed.next(feeds.router());
         }
 

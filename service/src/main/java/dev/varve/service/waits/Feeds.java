@@ -5,9 +5,9 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Audience;
 import dev.varve.redis.Publication;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.LogFeeds;
 import dev.varve.service.feeds.LogFollower;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardFeeds;
 import dev.varve.service.waits.Feed.Event;
 import dev.varve.service.waits.Topics.Topic;
 import dev.varve.storage.KeyRange;
@@ -68,7 +68,7 @@ final class Feeds implements Audience {
 
         /** The logs in which it is behind; null if it keeps up. */
         @Nullable
-        ShardFeeds readers;
+        LogFeeds readers;
 
         /** Where the follower was in these logs when it had the position {@link #goal}. */
         final Map<KeyRange, Long> goals = new HashMap<>(0);
@@ -80,7 +80,7 @@ final class Feeds implements Audience {
 
         /** The reader whose next record was refused its memory; or null. */
         @Nullable
-        ShardFeed refused;
+        LogFeed refused;
 
         /** Waits for that memory, and then holds it until the record is read. */
         @Nullable
@@ -181,8 +181,8 @@ final class Feeds implements Audience {
     private void offer(Feed feed, @Nullable Event event) {
         Progress progress = progress(feed);
         int taken = progress.offered == follower.position() ? progress.offeredEvents : 0;
-        ShardFeeds readers = progress.readers;
-        ShardFeed source = follower.visited();
+        LogFeeds readers = progress.readers;
+        LogFeed source = follower.visited();
         if (readers != null && !readers.overlapping(source.keys()).isEmpty()) {
             readers.addAt(source); // After a merge it may have more keys than the readers.
             return;
@@ -278,14 +278,14 @@ final class Feeds implements Audience {
 
     /** Reads on for a feed that is behind and has no events. Returns false if it must wait for memory or a page. */
     private boolean readOn(Feed feed, Progress progress) {
-        ShardFeeds readers = progress.readers;
+        LogFeeds readers = progress.readers;
         if (readers == null || (feed.hasMessages() && !progress.drained)) {
             return true;
         }
         if (progress.awaited != null && progress.awaited.heldBytes() == 0) { // Its own events may hold that memory.
             return feed.hasMessages() || feed.mayRunTask(progress.position);
         }
-        readers.all().forEach(ShardFeed::refresh);
+        readers.all().forEach(LogFeed::refresh);
         progress.drained = false;
         if (progress.goal < 0) {
             progress.goal = follower.position();
@@ -293,7 +293,7 @@ final class Feeds implements Audience {
         }
         long eventBytesMax = feed.eventBytes() + memory.feedBytesMax();
         int records = 0;
-        for (ShardFeed reader : readers.all()) {
+        for (LogFeed reader : readers.all()) {
             if (progress.refused == null || progress.refused.equals(reader)) {
                 records += read(feed, progress, reader, eventBytesMax);
             }
@@ -314,8 +314,8 @@ final class Feeds implements Audience {
     }
 
     /** Reads records of one log, and closes the reader when it has reached the follower. Returns their number. */
-    private int read(Feed feed, Progress progress, ShardFeed reader, long eventBytesMax) {
-        List<ShardFeed> leading = follower.feeds().overlapping(reader.keys());
+    private int read(Feed feed, Progress progress, LogFeed reader, long eventBytesMax) {
+        List<LogFeed> leading = follower.feeds().overlapping(reader.keys());
         List<Event> events = new ArrayList<>();
         BiConsumer<Feed, @Nullable Event> sink = (_, event) -> {
             if (event == null) {
@@ -351,7 +351,7 @@ final class Feeds implements Audience {
         return records;
     }
 
-    private static boolean hasReachedGoal(ShardFeeds readers, Progress progress) {
+    private static boolean hasReachedGoal(LogFeeds readers, Progress progress) {
         return progress.goals.entrySet().stream()
                 .allMatch(goal -> readers.overlapping(goal.getKey()).stream()
                         .allMatch(reader -> reader.position() >= goal.getValue()));

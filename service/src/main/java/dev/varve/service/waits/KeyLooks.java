@@ -21,9 +21,10 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
-import dev.varve.service.feeds.FeedRpc;
-import dev.varve.service.feeds.Refusal;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
+import dev.varve.service.shardfeeds.FeedRpc;
+import dev.varve.service.shardfeeds.Refusal;
+import dev.varve.service.shardfeeds.ShardLogs;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -122,11 +123,11 @@ final class KeyLooks {
         }
     }
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final LocalKeys keys;
     private final Executor follower;
 
-    KeyLooks(ShardLogs logs, LocalKeys keys, Executor follower) {
+    KeyLooks(NodeLogs logs, LocalKeys keys, Executor follower) {
         this.logs = logs;
         this.keys = keys;
         this.follower = follower;
@@ -135,6 +136,23 @@ final class KeyLooks {
             LOOK.serve(
                     host, (replica, asked) -> host.peers().tasks().start(asked.tenant, () -> answer(replica, asked)));
         }
+    }
+
+    /** Returns whether there are shards. Otherwise each look ends within its call, and is never repeated. */
+    boolean mayBeRemote() {
+        return logs.ranges() instanceof ShardLogs;
+    }
+
+    /** Runs a quick task after a delay, if looks {@link #mayBeRemote}. */
+    void later(Runnable task, long millis) {
+        shards().later(task, millis);
+    }
+
+    private ShardLogs shards() {
+        if (logs.ranges() instanceof ShardLogs shards) {
+            return shards;
+        }
+        throw new Refusal();
     }
 
     /** Looks at a key, and whether some commands are {@linkplain Demand#isReady ready}. */
@@ -187,7 +205,7 @@ final class KeyLooks {
     private void look(Place place, Question question, Outcome outcome) {
         Sight sight = null;
         try {
-            Replica replica = logs.replica(place.shard);
+            Replica replica = logs.ranges().replica(place.shard);
             if (replica != null && (place.shard == Descriptor.ROOT || isReady((ShardReplica) replica, question))) {
                 sight = read(replica, question);
             } else {
@@ -196,7 +214,7 @@ final class KeyLooks {
             }
         } catch (RuntimeException e) {
             ServiceException failure = ServiceException.ofRead(e);
-            if (!logs.isSharded() || failure.kind() == ServiceException.Kind.DEFECT) {
+            if (!mayBeRemote() || failure.kind() == ServiceException.Kind.DEFECT) {
                 outcome.ended(null, failure);
                 return;
             } else if (place.shard != Descriptor.ROOT) {
@@ -232,8 +250,7 @@ final class KeyLooks {
     }
 
     private static boolean hasKeys(Replica replica, Question question) {
-        Descriptor shard =
-                replica instanceof ShardReplica hosted ? hosted.shardView().descriptor() : Descriptor.UNSHARDED;
+        Descriptor shard = replica.descriptor();
         return !shard.isSharded()
                 || ((question.key.length == 0 || shard.has(question.key))
                         && question.keys().stream().allMatch(shard::has));
@@ -257,7 +274,7 @@ final class KeyLooks {
         Question sent = question.about(question.commands());
         int bytes = sent.key.length
                 + sent.commands().stream().mapToInt(Arguments::encodedBytes).sum();
-        var _ = logs.start(sent.tenant, 2L * bytes, () -> LOOK.ask(logs, place.shard, sent, bytes))
+        var _ = shards().start(sent.tenant, 2L * bytes, () -> LOOK.ask(shards(), place.shard, sent, bytes))
                 .whenComplete((sight, _) -> follower.execute(() -> outcome.ended(sight, null)));
     }
 
@@ -266,16 +283,16 @@ final class KeyLooks {
         if (!replica.isServing()) {
             throw new Refusal();
         }
-        long deadlineNanos = logs.peers().in(FeedRpc.WAIT_MILLIS_MAX / 2).nanos();
+        long deadlineNanos = shards().peers().in(FeedRpc.WAIT_MILLIS_MAX / 2).nanos();
         Tasks.await(done -> replica.awaitRevision(question.revision, deadlineNanos, done));
         CompletableFuture<Empty> finished = new CompletableFuture<>();
         Runnable cancel =
                 replica.shardView().prepared().await(prepared(replica, question), () -> finished.complete(Empty.EMPTY));
-        if (!logs.peers().in(FeedRpc.WAIT_MILLIS_MAX).await(finished)) {
+        if (!shards().peers().in(FeedRpc.WAIT_MILLIS_MAX).await(finished)) {
             cancel.run();
             throw new Refusal();
         }
-        return Tasks.join(logs.<Sight>onPool(question.tenant, result -> {
+        return Tasks.join(shards().<Sight>onPool(question.tenant, result -> {
             result.accept(Optional.ofNullable(read(replica, question)).orElseThrow(Refusal::new));
         }));
     }

@@ -1,8 +1,8 @@
 package dev.varve.service.waits;
 
 import dev.varve.commands.sharing.Tenant;
-import dev.varve.service.feeds.ShardLogs;
-import dev.varve.service.feeds.ShardLogs.Confirmed;
+import dev.varve.service.feeds.NodeLogs;
+import dev.varve.service.feeds.RangeLogs.Confirmed;
 import dev.varve.sharding.ShardRouter;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
@@ -20,17 +20,17 @@ public final class ShardCopies {
     /** The leaders get at least this long to name their revisions, however short the wait is. */
     private static final long CONFIRM_NANOS_MIN = TimeUnit.SECONDS.toNanos(2);
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final Shards shards;
 
-    ShardCopies(ShardLogs logs) {
+    ShardCopies(NodeLogs logs) {
         this.logs = logs;
         this.shards = Shards.of(logs.served());
     }
 
     /** Returns the count that the majorities guarantee. */
     public int certain() {
-        return logs.shardsIn(KeyRange.all()).stream()
+        return logs.ranges().rangesIn(KeyRange.all()).stream()
                 .mapToInt(shard -> shards.router().majorityOthers(shard.id()))
                 .min()
                 .orElse(0);
@@ -44,21 +44,23 @@ public final class ShardCopies {
      */
     public void count(Tenant tenant, int wanted, long waitUntilNanos, IntConsumer counted) {
         long now = logs.nanos();
-        logs.confirm(List.of(KeyRange.all()), now + Math.max(waitUntilNanos - now, CONFIRM_NANOS_MIN), (all, _) -> {
-            if (all.isEmpty()) {
-                counted.accept(0);
-            }
-            ShardRouter router = shards.router();
-            AtomicInteger least = new AtomicInteger(Integer.MAX_VALUE);
-            AtomicInteger missing = new AtomicInteger(all.size());
-            for (Confirmed each : all) {
-                router.countApplied(tenant, each.shard().id(), each.revision(), wanted, waitUntilNanos, count -> {
-                    least.accumulateAndGet(count, Math::min);
-                    if (missing.decrementAndGet() == 0) {
-                        counted.accept(least.get());
+        logs.ranges()
+                .confirm(List.of(KeyRange.all()), now + Math.max(waitUntilNanos - now, CONFIRM_NANOS_MIN), (all, _) -> {
+                    if (all.isEmpty()) {
+                        counted.accept(0);
+                    }
+                    ShardRouter router = shards.router();
+                    AtomicInteger least = new AtomicInteger(Integer.MAX_VALUE);
+                    AtomicInteger missing = new AtomicInteger(all.size());
+                    for (Confirmed each : all) {
+                        router.countApplied(
+                                tenant, each.range().id(), each.revision(), wanted, waitUntilNanos, count -> {
+                                    least.accumulateAndGet(count, Math::min);
+                                    if (missing.decrementAndGet() == 0) {
+                                        counted.accept(least.get());
+                                    }
+                                });
                     }
                 });
-            }
-        });
     }
 }

@@ -7,9 +7,9 @@ import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFeed;
 import dev.varve.service.feeds.LogFollower;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteVisitor;
@@ -92,7 +92,7 @@ public final class Tracking implements AutoCloseable {
         void lost(String reason);
     }
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final WaitingMemory memory;
     private final int databases;
     private final LogFollower follower;
@@ -111,7 +111,7 @@ public final class Tracking implements AutoCloseable {
     private volatile long keysMax = 1_000_000;
 
     /** @param databases the number of Redis databases. A prefix applies to the names in each of them */
-    Tracking(ShardLogs logs, WaitingMemory memory, int databases) {
+    Tracking(NodeLogs logs, WaitingMemory memory, int databases) {
         this.logs = logs;
         this.memory = memory;
         this.databases = databases;
@@ -165,10 +165,17 @@ public final class Tracking implements AutoCloseable {
     /** Returns a revision that every later read of a caching client includes. */
     private long appliedRevision() {
         try {
-            long revision = logs.served().replica().store().revision();
-            return logs.isSharded() ? 0 : revision;
+            return logs.ranges().applied();
         } catch (StoreException e) { // The store is being replaced.
             return 0;
+        }
+    }
+
+    private long answeredRevision() {
+        try {
+            return logs.ranges().answered();
+        } catch (StoreException e) { // The store is being replaced.
+            return Long.MAX_VALUE;
         }
     }
 
@@ -290,7 +297,7 @@ public final class Tracking implements AutoCloseable {
 
         /** Notes that the read with this number is answered. */
         public void answered(List<byte[]> read, long number) {
-            long revision = logs.answered();
+            long revision = answeredRevision();
             synchronized (Tracking.this) {
                 for (byte[] key : read) {
                     keys.computeIfPresent(
@@ -471,7 +478,7 @@ public final class Tracking implements AutoCloseable {
         public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {}
 
         @Override
-        public boolean next(ShardFeed feed) {
+        public boolean next(LogFeed feed) {
             return feed.next(this);
         }
 

@@ -7,9 +7,9 @@ import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFeed;
 import dev.varve.service.feeds.LogFollower;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
 import java.util.ArrayList;
@@ -65,7 +65,7 @@ public final class Waiters implements AutoCloseable {
     /** One look asks about the streams of waits up to this size. */
     private static final int LOOK_BYTES_MAX = 256 << 10;
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final KeyLooks looks;
     private final WaitingMemory memory;
     private final LeaderContact leaders;
@@ -188,7 +188,7 @@ public final class Waiters implements AutoCloseable {
         }
     }
 
-    public Waiters(ShardLogs logs, LocalKeys keys, WaitingMemory memory) {
+    public Waiters(NodeLogs logs, LocalKeys keys, WaitingMemory memory) {
         this.logs = logs;
         this.memory = memory;
         this.leaders = new LeaderContact(logs, Waits.PATIENCE);
@@ -263,13 +263,13 @@ public final class Waiters implements AutoCloseable {
 
     /** Returns where a key must be read so that no followed write is missing; null if its feed has not begun. */
     private KeyLooks.@Nullable Place placeOf(byte[] key) {
-        if (!logs.isSharded()) {
+        if (!looks.mayBeRemote()) {
             return KeyLooks.Place.ROOT;
         }
-        ShardFeed feed = follower.feeds().with(key);
-        return feed == null || feed.position() == ShardFeed.NOW
+        LogFeed feed = follower.feeds().with(key);
+        return feed == null || feed.position() == LogFeed.NOW
                 ? null
-                : new KeyLooks.Place(feed.shard(), feed.keys(), feed.position());
+                : new KeyLooks.Place(feed.range(), feed.keys(), feed.position());
     }
 
     private void serve(Line line) {
@@ -292,7 +292,7 @@ public final class Waiters implements AutoCloseable {
             if (sight != null) {
                 serve(line, sight, version);
             } else if (failure == null) {
-                logs.later(() -> follower.execute(() -> due.add(line)), RETRY_MILLIS);
+                looks.later(() -> follower.execute(() -> due.add(line)), RETRY_MILLIS);
             } else if (failure.kind() != ServiceException.Kind.STOPPING) {
                 // All lines are served again when the follower has the store that replaces a closed one.
                 failAll(line, failure);
@@ -314,7 +314,7 @@ public final class Waiters implements AutoCloseable {
                     || !wait.begun
                     || each.getValue() == line.version) {
                 continue;
-            } else if (bytes > LOOK_BYTES_MAX && logs.isSharded()) {
+            } else if (bytes > LOOK_BYTES_MAX && looks.mayBeRemote()) {
                 line.isDueAgain = true;
                 break;
             }
@@ -386,7 +386,7 @@ public final class Waiters implements AutoCloseable {
             wait.count();
         } else if (wait.places.stream().anyMatch(line -> isContested(line, wait))) {
             afterServing.add(() -> settle(wait)); // The older tries may fail, and leave their elements.
-        } else if (logs.isSharded()) { // A line's look may be under way, and waits for no prepared write.
+        } else if (looks.mayBeRemote()) { // A line's look may be under way, and waits for no prepared write.
             look(wait, () -> timeOut(wait));
         } else {
             timeOut(wait);
@@ -440,7 +440,7 @@ public final class Waiters implements AutoCloseable {
 
     private void lookAgain(Wait wait) {
         if (logs.nanos() - wait.lookUntilNanos < 0) {
-            logs.later(() -> follower.execute(() -> afterServing.add(() -> settle(wait))), RETRY_MILLIS);
+            looks.later(() -> follower.execute(() -> afterServing.add(() -> settle(wait))), RETRY_MILLIS);
         } else {
             fail(
                     wait,
@@ -506,7 +506,7 @@ public final class Waiters implements AutoCloseable {
         private int ranges;
 
         @Override
-        public boolean next(ShardFeed feed) {
+        public boolean next(LogFeed feed) {
             return feed.next(this);
         }
 

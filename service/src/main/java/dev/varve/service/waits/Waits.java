@@ -4,7 +4,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.feeds.LeaderContact;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import java.time.Duration;
 
 /** The blocked commands, the subscribers and the caching clients of a node, and the memory that they share. */
@@ -25,7 +25,7 @@ public record Waits(
      *
      * @param databases the number of Redis databases
      */
-    public static Waits of(ShardLogs logs, AuditLog audit, Questions questions, WaitingMemory memory, int databases) {
+    public static Waits of(NodeLogs logs, AuditLog audit, Questions questions, WaitingMemory memory, int databases) {
         Channels channels = new Channels(logs, memory, databases);
         ChannelCensus census = ChannelCensus.of(channels, questions, logs.pool(), logs::nanos);
         LocalKeys keys = new LocalKeys(logs.served(), logs.pool(), audit);

@@ -4,9 +4,9 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.feeds.Interest;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardFeeds;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.LogFeeds;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.watch.MergedWatch.Part;
 import dev.varve.service.watch.MergedWatch.Source;
 import dev.varve.storage.Event;
@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the logs for a watch that is behind. The root's log has its writes in order. Those of shards go through a
+ * Reads the logs for a watch that is behind. The root's log has its writes in order. Those of several ranges go through a
  * {@link MergedWatch}, which only notes where a large write is. That is read again when its turn has come, record by
  * record. One thread at a time uses a backlog.
  *
@@ -47,22 +47,22 @@ final class Backlog implements AutoCloseable {
     /** A watch that must read more writes of the root would get too many others while it joins. */
     private static final int NEAR_WRITES = 4096;
 
-    /** A feed that is less behind the cluster time is as good as at its end. Revisions of shards are microseconds. */
+    /** A feed that is less behind the cluster time is as good as at its end. Beyond the root, revisions are microseconds. */
     private static final long NEAR_MICROS = TimeUnit.SECONDS.toMicros(1);
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final FairBudget memory;
     private final Watch watch;
     private final Tenant tenant;
     private final KeyRange keys;
-    private final ShardFeeds feeds;
+    private final LogFeeds feeds;
     private final RecordEvents found = new RecordEvents(key -> true, this::skipped);
 
     /** The chunked strings among the skipped changes of the last record. */
     private final List<Event> skippedChunked = new ArrayList<>(0);
 
     /** Reads the first of the {@link #line} or of the {@link #unscanned} parts, if that is large. */
-    private final ShardFeeds large;
+    private final LogFeeds large;
 
     /** The parts of the next write that were not handed out yet. */
     private final Deque<Part> line = new ArrayDeque<>();
@@ -78,13 +78,13 @@ final class Backlog implements AutoCloseable {
 
     private long untakenRevision;
 
-    /** The shards whose logs were read. Any thread may read this set. */
-    private final Set<Integer> shards = ConcurrentHashMap.newKeySet();
+    /** The ranges whose logs were read. Any thread may read this set. */
+    private final Set<Integer> ranges = ConcurrentHashMap.newKeySet();
 
     /** The memory for the changes in any record of the next or current write, if that must be read again; or 0. */
     private long recordBytes;
 
-    /** Null until the log of a shard is read. */
+    /** Null until the log of another range is read. */
     private @Nullable MergedWatch merge;
 
     private long mergeBytes;
@@ -98,14 +98,14 @@ final class Backlog implements AutoCloseable {
     private boolean dry;
 
     /** @param wake is called, on any thread, when there may be more after {@link #fetch} */
-    Backlog(ShardLogs logs, FairBudget memory, Watch watch, Runnable wake) {
+    Backlog(NodeLogs logs, FairBudget memory, Watch watch, Runnable wake) {
         this.logs = logs;
         this.memory = memory;
         this.watch = watch;
         this.tenant = watch.tenant();
         this.keys = watch.keys();
         this.position = watch.position();
-        this.feeds = new ShardFeeds(logs, tenant, Interest.Kind.CHANGES, () -> Stream.of(keys), wake);
+        this.feeds = new LogFeeds(logs, tenant, Interest.Kind.CHANGES, () -> Stream.of(keys), wake);
         this.large = feeds.sibling(tenant);
         feeds.addRange(keys, position);
     }
@@ -119,15 +119,15 @@ final class Backlog implements AutoCloseable {
         return withinWrite || !untaken.isEmpty();
     }
 
-    /** Returns the shards whose logs were read. After a split or merge, they may no longer have the keys. */
-    Set<Integer> shards() {
-        return shards;
+    /** Returns the ranges whose logs were read. After a split or merge, they may no longer have the keys. */
+    Set<Integer> ranges() {
+        return ranges;
     }
 
     /** Returns the feed of the root if it is the only one. */
-    private @Nullable ShardFeed root() {
-        List<ShardFeed> all = feeds.all();
-        return merge == null && all.size() == 1 && all.getFirst().shard() == Descriptor.ROOT ? all.getFirst() : null;
+    private @Nullable LogFeed root() {
+        List<LogFeed> all = feeds.all();
+        return merge == null && all.size() == 1 && all.getFirst().range() == Descriptor.ROOT ? all.getFirst() : null;
     }
 
     /** See {@link Watch#bytesAhead}. */
@@ -160,7 +160,7 @@ final class Backlog implements AutoCloseable {
     /** See {@link Watch#next}. */
     @Nullable
     WatchedWrite next() {
-        ShardFeed root = root();
+        LogFeed root = root();
         if (root == null && !searched && untaken.isEmpty()) {
             search();
         }
@@ -175,7 +175,7 @@ final class Backlog implements AutoCloseable {
         return line.isEmpty() ? null : nextOfLine();
     }
 
-    private @Nullable WatchedWrite nextOf(ShardFeed root) {
+    private @Nullable WatchedWrite nextOf(LogFeed root) {
         root.refresh();
         dry = false;
         for (int i = 0; i < RECORDS_MAX && !dry; i++) {
@@ -195,7 +195,7 @@ final class Backlog implements AutoCloseable {
         return null;
     }
 
-    private boolean read(ShardFeed feed, long bytesMax) {
+    private boolean read(LogFeed feed, long bytesMax) {
         skippedChunked.clear();
         return found.read(feed, bytesMax);
     }
@@ -230,13 +230,13 @@ final class Backlog implements AutoCloseable {
 
     // ---- Preparing a large write, and the values of chunked strings ----
 
-    private boolean needsPreparing(ShardFeed feed, List<Event> events) {
+    private boolean needsPreparing(LogFeed feed, List<Event> events) {
         return feed.isWithinWrite()
                 || (!watch.takesSizes() && (!skippedChunked.isEmpty() || ChunkedValues.areIn(events)));
     }
 
     /** Describes the write of the record that a feed has just shown. */
-    private Part part(ShardFeed feed, long commitRevision, List<Event> events) {
+    private Part part(LogFeed feed, long commitRevision, List<Event> events) {
         return new Part(
                 source(feed),
                 commitRevision,
@@ -247,11 +247,11 @@ final class Backlog implements AutoCloseable {
     }
 
     /** Puts the root's feed before the write of its last record, so that no record is held while memory is awaited. */
-    private void goBack(ShardFeed root, List<Event> events) {
+    private void goBack(LogFeed root, List<Event> events) {
         position = root.revision() - 1;
         beginPreparing(List.of(part(root, root.revision(), events)), found.bytes());
         feeds.add(Descriptor.ROOT, root.keys(), position);
-        feeds.all().forEach(ShardFeed::refresh); // From now on, the new feed keeps the log.
+        feeds.all().forEach(LogFeed::refresh); // From now on, the new feed keeps the log.
         root.close();
     }
 
@@ -291,7 +291,7 @@ final class Backlog implements AutoCloseable {
         return values != null && values.hasStarted();
     }
 
-    // ---- Finding the next write of shards ----
+    // ---- Finding the next write of several logs ----
 
     private MergedWatch merge() {
         if (merge == null) {
@@ -304,14 +304,14 @@ final class Backlog implements AutoCloseable {
     /** Reads on until the {@link #line} has a write, no feed has more, or many records were passed over. */
     private void search() {
         MergedWatch merged = merge();
-        Set<ShardFeed> refreshed = new HashSet<>();
-        Set<ShardFeed> idle = new HashSet<>();
+        Set<LogFeed> refreshed = new HashSet<>();
+        Set<LogFeed> idle = new HashSet<>();
         dry = false;
         for (int i = 0; i < RECORDS_MAX && line.isEmpty() && !dry; i++) {
-            ShardFeed lowest = null;
+            LogFeed lowest = null;
             long lowestSettled = merged.needed();
             long settled = Long.MAX_VALUE;
-            for (ShardFeed feed : feeds.all()) {
+            for (LogFeed feed : feeds.all()) {
                 long own = merged.settled(source(feed), feed.position(), feed.settled());
                 settled = Math.min(settled, own);
                 if (own < lowestSettled && !idle.contains(feed)) {
@@ -339,14 +339,14 @@ final class Backlog implements AutoCloseable {
         }
     }
 
-    private static Source source(ShardFeed feed) {
-        return new Source(feed.shard(), feed.keys());
+    private static Source source(LogFeed feed) {
+        return new Source(feed.range(), feed.keys());
     }
 
-    private boolean readInto(MergedWatch merged, ShardFeed feed) {
+    private boolean readInto(MergedWatch merged, LogFeed feed) {
         long bytesMax = Math.max(mergeBytes, WatchedWrite.BYTES_MAX);
         boolean read = read(feed, bytesMax / (1 + feeds.all().size()));
-        shards.add(feed.shard());
+        ranges.add(feed.range());
         if (found.bytes() > 0) {
             merged.add(part(feed, feed.commitRevision(), found.take()));
             feed.skipWrite();
@@ -355,7 +355,7 @@ final class Backlog implements AutoCloseable {
     }
 
     private void restart(MergedWatch merged) {
-        merged.restart(feeds.all().stream().collect(Collectors.toMap(Backlog::source, ShardFeed::settled)));
+        merged.restart(feeds.all().stream().collect(Collectors.toMap(Backlog::source, LogFeed::settled)));
         feeds.close();
         feeds.addRange(keys, position);
     }
@@ -378,7 +378,7 @@ final class Backlog implements AutoCloseable {
         }
         withinWrite = !line.isEmpty();
         position = withinWrite ? position : revision;
-        logs.answered(revision);
+        logs.ranges().answered(revision);
         return handOut(revision, events);
     }
 
@@ -386,9 +386,9 @@ final class Backlog implements AutoCloseable {
     private @Nullable List<Event> nextOfLarge(Deque<Part> parts, long bytesMax) {
         Part part = parts.getFirst();
         if (large.all().isEmpty()) {
-            large.add(part.source().shard(), part.source().keys(), part.revision() - 1);
+            large.add(part.source().range(), part.source().keys(), part.revision() - 1);
         }
-        ShardFeed feed = large.all().getFirst();
+        LogFeed feed = large.all().getFirst();
         feed.refresh();
         dry = !read(feed, bytesMax);
         if (feed.position() >= part.revision()) {
@@ -401,7 +401,7 @@ final class Backlog implements AutoCloseable {
     // ---- Waiting ----
 
     /**
-     * Asks for more, if the last call has found nothing at hand in a cluster with shards.
+     * Asks for more, if the last call has found nothing at hand.
      *
      * @param wanted a revision that the watch must reach even if no write waits
      * @return whether the caller must wait until it is woken
@@ -426,7 +426,7 @@ final class Backlog implements AutoCloseable {
 
     /** Returns whether the last call has read about all that there is. */
     boolean hasCaughtUp() {
-        ShardFeed root = root();
+        LogFeed root = root();
         if (root != null) {
             return root.end() - root.position() <= NEAR_WRITES;
         }

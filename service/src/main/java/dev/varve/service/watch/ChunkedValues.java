@@ -5,8 +5,7 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
-import dev.varve.service.feeds.PastStrings;
-import dev.varve.service.feeds.PastStrings.Wanted;
+import dev.varve.service.feeds.PastString;
 import dev.varve.service.watch.MergedWatch.Part;
 import dev.varve.service.watch.MergedWatch.Source;
 import dev.varve.storage.Change;
@@ -33,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * </ol>
  *
  * <p>Strings that fit into the limit together are read before the line begins. Otherwise they are <em>streamed</em>:
- * each shard first confirms that it has the revision, and each string is read when its turn in the line has come.
+ * each range first confirms that it has the revision, and each string is read when its turn in the line has come.
  *
  * <p>Thread safety: a {@link Backlog} notes the keys and takes the values. While {@link #isReading}, only the thread of
  * the watcher uses them.
@@ -49,14 +48,13 @@ final class ChunkedValues {
     private static final byte[] NO_KEY = {};
 
     private final Watch watch;
-    private final PastStrings past;
     private final long commitRevision;
     private final int bytesMax;
 
-    /** The revision of the write in each shard in which it has a chunked string. */
+    /** The revision of the write in each range in which it has a chunked string. */
     private final Map<Source, Long> revisions = new HashMap<>();
 
-    private final Deque<Wanted> unread = new ArrayDeque<>();
+    private final Deque<PastString> unread = new ArrayDeque<>();
 
     /** The results that were not taken yet. Null stands for a value that is not available. */
     private final Map<byte[], byte @Nullable []> values = new TreeMap<>(Arrays::compareUnsigned);
@@ -68,9 +66,8 @@ final class ChunkedValues {
     private volatile @Nullable ServiceException failure;
 
     /** @param bytesMax the limit for one value, and for those that are in memory together */
-    ChunkedValues(Watch watch, PastStrings past, long commitRevision, int bytesMax) {
+    ChunkedValues(Watch watch, long commitRevision, int bytesMax) {
         this.watch = watch;
-        this.past = past;
         this.commitRevision = commitRevision;
         this.bytesMax = bytesMax;
     }
@@ -116,7 +113,7 @@ final class ChunkedValues {
             bytes += length;
             longestBytes = Math.max(longestBytes, length);
             if (!isStreamed()) {
-                unread.add(new Wanted(part.source().shard(), part.revision(), key, length));
+                unread.add(new PastString(part.source().range(), part.revision(), key, length));
             }
         }
     }
@@ -148,7 +145,7 @@ final class ChunkedValues {
     boolean fetch() {
         if (!started && isStreamed()) {
             unread.clear();
-            revisions.forEach((source, revision) -> unread.add(new Wanted(source.shard(), revision, NO_KEY, 0)));
+            revisions.forEach((source, revision) -> unread.add(new PastString(source.range(), revision, NO_KEY, 0)));
         }
         started |= !unread.isEmpty();
         while (!reading) {
@@ -156,11 +153,11 @@ final class ChunkedValues {
             if (failed != null) {
                 throw failed;
             }
-            Wanted next = unread.poll();
+            PastString next = unread.poll();
             if (next == null) {
                 return true;
             }
-            byte[] value = past.readHere(next);
+            byte[] value = next.readHere(watch.logs());
             if (value == null) {
                 reading = true;
                 watch.later(new Read(next)::begin);
@@ -201,10 +198,10 @@ final class ChunkedValues {
         return taken;
     }
 
-    private Wanted wanted(Event.Head head) {
+    private PastString wanted(Event.Head head) {
         return revisions.entrySet().stream()
                 .filter(each -> each.getKey().keys().contains(head.key()))
-                .map(each -> new Wanted(each.getKey().shard(), each.getValue(), head.key(), length(head)))
+                .map(each -> new PastString(each.getKey().range(), each.getValue(), head.key(), length(head)))
                 .findFirst()
                 .orElseThrow();
     }
@@ -218,10 +215,10 @@ final class ChunkedValues {
     /** Reads a value that the replica on this node lacks, within the memory that the watch has reserved. */
     private final class Read implements ResultsReader {
 
-        private final Wanted wanted;
-        private int attemptsLeft = watch.hasShards() ? ATTEMPTS_MAX : 0;
+        private final PastString wanted;
+        private int attemptsLeft = ATTEMPTS_MAX;
 
-        Read(Wanted wanted) {
+        Read(PastString wanted) {
             this.wanted = wanted;
         }
 
@@ -232,12 +229,13 @@ final class ChunkedValues {
                 readNow();
                 return;
             }
-            var _ = past.fetch(watch.tenant(), wanted)
+            var _ = watch.logs()
+                    .fetch(watch.tenant(), wanted)
                     .whenComplete((value, refusal) -> watch.later(() -> {
-                        if (refusal == null) {
-                            end(value);
+                        if (refusal == null && value.isPresent()) {
+                            end(value.get());
                         } else {
-                            attemptsLeft = PastStrings.isGone(refusal) ? 0 : attemptsLeft - 1;
+                            attemptsLeft = refusal == null ? 0 : attemptsLeft - 1;
                             readNow();
                         }
                     }));

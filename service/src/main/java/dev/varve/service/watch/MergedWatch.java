@@ -14,8 +14,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Orders the writes of some shards by their commit revisions, and joins those with the same one. It takes them in the
- * order of each log, and hands a revision out when all shards have settled it.
+ * Orders the writes of some ranges by their commit revisions, and joins those with the same one. It takes them in the
+ * order of each log, and hands a revision out when all ranges have settled it.
  *
  * <p>Its memory is limited. If the waiting writes need more, it drops the latest ones, and everything from their
  * revision on. Once it has handed out the rest it {@linkplain #isExhausted is exhausted}, and the logs must be read
@@ -31,13 +31,13 @@ final class MergedWatch {
     private static final Comparator<Part> BY_KEYS =
             Comparator.comparing(part -> Descriptor.start(part.source.keys), Arrays::compareUnsigned);
 
-    /** The log of a shard, as far as it concerns some keys. */
-    record Source(int shard, KeyRange keys) {}
+    /** The log of a range, as far as it concerns some keys. */
+    record Source(int range, KeyRange keys) {}
 
     /**
-     * The changes of a write in one shard.
+     * The changes of a write in one range.
      *
-     * @param revision the revision of the write in that shard
+     * @param revision the revision of the write in that range
      * @param events null if they are too large, and must be read again
      * @param bytes the memory of the changes; in a write of several records, of those in the first that has any
      * @param needsPreparing false if the changes are in one record, and need no value of a chunked string
@@ -68,7 +68,7 @@ final class MergedWatch {
     /** Writes with higher commit revisions are dropped. */
     private long horizon = Long.MAX_VALUE;
 
-    /** For each shard, the greatest lateness of the writes that were dropped since the last {@link #restart}. */
+    /** For each range, the greatest lateness of the writes that were dropped since the last {@link #restart}. */
     private final Map<Integer, Long> dropped = new HashMap<>();
 
     private final Map<Source, Lateness> known = new HashMap<>();
@@ -121,7 +121,7 @@ final class MergedWatch {
     }
 
     private void noteDropped(Part part) {
-        dropped.merge(part.source.shard, part.revision - part.commitRevision, Math::max);
+        dropped.merge(part.source.range, part.revision - part.commitRevision, Math::max);
     }
 
     private List<Part> remove(long commitRevision) {
@@ -176,7 +176,7 @@ final class MergedWatch {
         known.keySet().retainAll(settled.keySet());
         settled.forEach((source, upTo) -> known.merge(
                 source,
-                new Lateness(upTo, dropped.getOrDefault(source.shard, 0L)),
+                new Lateness(upTo, dropped.getOrDefault(source.range, 0L)),
                 (before, now) -> now.upTo >= before.upTo ? now : before));
         dropped.clear();
         horizon = Long.MAX_VALUE;

@@ -1,7 +1,7 @@
 package dev.varve.service.watch;
 
 import dev.varve.commands.collections.Head;
-import dev.varve.service.feeds.ShardFeed;
+import dev.varve.service.feeds.LogFeed;
 import dev.varve.storage.Change;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
@@ -40,7 +40,7 @@ final class RecordEvents implements WriteVisitor {
      *
      * @param bytesMax the memory for the collected changes
      */
-    boolean read(ShardFeed feed, long bytesMax) {
+    boolean read(LogFeed feed, long bytesMax) {
         events = null; // Left by a record that has failed.
         freeBytes = bytesMax;
         bytes = 0;

@@ -7,6 +7,7 @@ import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.RangeLogs;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.ArrayList;
@@ -185,7 +186,7 @@ public final class Watch {
 
     /**
      * Returns whether {@link #next} would find nothing now, because the watch needs its admission, another node or the
-     * value of a chunked string, or a shard must settle a write. {@link Watcher#behind} is then called when it may go
+     * value of a chunked string, or a range must settle a write. {@link Watcher#behind} is then called when it may go
      * on.
      */
     public boolean waits() {
@@ -272,8 +273,8 @@ public final class Watch {
         return largeStrings != LargeStrings.VALUE;
     }
 
-    boolean hasShards() {
-        return all.logs().isSharded();
+    RangeLogs logs() {
+        return all.ranges();
     }
 
     boolean isClosed() {
@@ -281,7 +282,7 @@ public final class Watch {
     }
 
     ChunkedValues valuesOf(long revision) {
-        return new ChunkedValues(this, all.logs().pastStrings(), revision, all.valueBytesMax());
+        return new ChunkedValues(this, revision, all.valueBytesMax());
     }
 
     /** Makes the stores keep the values that this watch has yet to report. Must be called several times a second. */
@@ -295,7 +296,7 @@ public final class Watch {
         heldNanos = nowNanos;
         if (nowNanos - stalledNanos < STALL_NANOS_MAX) {
             Backlog reader = backlog;
-            all.hold(keys, reader == null ? Set.of() : reader.shards(), reported);
+            all.hold(keys, reader == null ? Set.of() : reader.ranges(), reported);
         }
     }
 

@@ -5,10 +5,10 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LeaderContact;
+import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.LogFeeds;
 import dev.varve.service.feeds.LogFollower;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardFeeds;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
 import java.time.Duration;
@@ -59,12 +59,12 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
     /** If the writes of all prefixes take more, those with more than the average fall behind. */
     private static final int UNSETTLED_BYTES_MAX = 8 << 20;
 
-    /** A shard's feed is moved on by so many records or bytes in a round. */
+    /** A range's feed is moved on by so many records or bytes in a round. */
     private static final int RECORDS_MAX = 4096;
 
     private static final int FEED_BYTES_MAX = 256 << 10;
 
-    /** A watch's progress is held back by an idle shard for at most so many microseconds, which are revisions. */
+    /** A watch's progress is held back by an idle range for at most so many microseconds, which are revisions. */
     private static final long PROGRESS_MICROS = TimeUnit.SECONDS.toMicros(30);
 
     /** The pause while the threads of the clients are behind. */
@@ -87,7 +87,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
     /** Picking a prefix's part of so many changes counts as one delivery. */
     private static final int DELIVERY_CHANGES = 16;
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final WatchGroups groups = new WatchGroups();
 
     /** The groups with a change that was skipped in the last record. Used by the feeder's thread. */
@@ -110,7 +110,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
     private long unsettledBytes;
 
     /** The feed that is being read in this round, and how much it may still add. */
-    private @Nullable ShardFeed reading;
+    private @Nullable LogFeed reading;
 
     private int recordsLeft;
     private long unsettledBytesMax;
@@ -132,10 +132,10 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
      */
     private record Delivery(Watch watch, @Nullable WatchedWrite write, long revision) {}
 
-    /** The writes of some keys were given out as far as all their shards have settled them. */
-    private record Given(int shard, KeyRange keys, long settled) {}
+    /** The writes of some keys were given out as far as all their ranges have settled them. */
+    private record Given(int range, KeyRange keys, long settled) {}
 
-    WatchFeeder(ShardLogs logs, LeaderContact leaders) {
+    WatchFeeder(NodeLogs logs, LeaderContact leaders) {
         this.logs = logs;
         this.follower = new LogFollower("varve-watch", logs, leaders, Interest.Kind.CHANGES, this);
     }
@@ -152,7 +152,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
     }
 
     /**
-     * Returns the revision up to which all writes of some watched keys were given out. A shard that holds this far back
+     * Returns the revision up to which all writes of some watched keys were given out. A range that holds this far back
      * is raised, since the logs of the others would lose the position that the client resumes at.
      */
     long delivered(KeyRange keys) {
@@ -160,8 +160,8 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
                 given.stream().filter(feed -> feed.keys.overlaps(keys)).toList();
         long highest = own.stream().mapToLong(Given::settled).max().orElse(0);
         own.stream()
-                .filter(feed -> feed.shard != Descriptor.ROOT && feed.settled < highest - PROGRESS_MICROS)
-                .forEach(feed -> logs.raise(feed.shard, highest));
+                .filter(feed -> feed.range != Descriptor.ROOT && feed.settled < highest - PROGRESS_MICROS)
+                .forEach(feed -> logs.ranges().raise(feed.range, highest));
         return own.stream().mapToLong(Given::settled).min().orElse(0);
     }
 
@@ -190,7 +190,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
 
     @Override
     public void roundEnded() {
-        ShardFeeds feeds = follower.feeds();
+        LogFeeds feeds = follower.feeds();
         reading = null;
         try {
             unsettled.entrySet().removeIf(each -> release(each.getKey(), each.getValue(), feeds));
@@ -206,7 +206,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
     }
 
     /** Gives the watches that join their feeds, and reports which writes they must read themselves. */
-    private void admit(ShardFeeds feeds) {
+    private void admit(LogFeeds feeds) {
         List<Runnable> answers = new ArrayList<>();
         synchronized (this) {
             joining.forEach((watch, ticket) -> {
@@ -216,12 +216,12 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
             joining.clear();
         }
         given = feeds.all().stream()
-                .map(feed -> new Given(feed.shard(), feed.keys(), feed.settled()))
+                .map(feed -> new Given(feed.range(), feed.keys(), feed.settled()))
                 .toList();
         answers.forEach(Runnable::run);
     }
 
-    private long admit(Watch watch, ShardFeeds feeds) {
+    private long admit(Watch watch, LogFeeds feeds) {
         boolean isFirst = groups.of(watch.prefix()) == null;
         WatchGroups.Group group = groups.add(watch);
         if (isFirst) {
@@ -233,7 +233,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
     }
 
     @Override
-    public boolean next(ShardFeed feed) {
+    public boolean next(LogFeed feed) {
         if (!feed.equals(reading)) {
             reading = feed;
             atOnce = feed.isWholeLog();
@@ -259,7 +259,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
         }
     }
 
-    private void add(WatchGroups.Group group, ShardFeed feed, List<Event> events) {
+    private void add(WatchGroups.Group group, LogFeed feed, List<Event> events) {
         long revision = feed.commitRevision();
         if (revision <= group.from) {
             return;
@@ -291,8 +291,8 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
         }
     }
 
-    /** Keeps a write until the shards of a group have settled it. */
-    private void hold(WatchGroups.Group group, ShardFeed feed, List<Event> events, int changes) {
+    /** Keeps a write until the ranges of a group have settled it. */
+    private void hold(WatchGroups.Group group, LogFeed feed, List<Event> events, int changes) {
         long revision = feed.commitRevision();
         if (changes >= DELIVERY_CHANGES) {
             group.watches().stream()
@@ -308,7 +308,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
         long bytes = WatchedWrite.heapBytes(events);
         unsettledBytes -= merge.bytes();
         merge.add(new MergedWatch.Part(
-                new MergedWatch.Source(feed.shard(), feed.keys()), revision, feed.revision(), events, bytes, true));
+                new MergedWatch.Source(feed.range(), feed.keys()), revision, feed.revision(), events, bytes, true));
         boolean isHeavy = unsettledBytes + merge.bytes() > UNSETTLED_BYTES_MAX
                 && merge.bytes() >= unsettledBytes / unsettled.size();
         if (isHeavy || merge.hasDropped() || WatchedWrite.bytes(events) > WatchedWrite.BYTES_MAX) {
@@ -319,8 +319,8 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
         }
     }
 
-    /** Gives out what the shards of a group have settled. Returns whether nothing waits any more. */
-    private boolean release(WatchGroups.Group group, MergedWatch merge, ShardFeeds feeds) {
+    /** Gives out what the ranges of a group have settled. Returns whether nothing waits any more. */
+    private boolean release(WatchGroups.Group group, MergedWatch merge, LogFeeds feeds) {
         unsettledBytes -= merge.bytes();
         if (group.watches().isEmpty()) {
             return true;
@@ -329,7 +329,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
         for (List<MergedWatch.Part> parts = merge.poll(settled); !parts.isEmpty(); parts = merge.poll(settled)) {
             List<Event> events = new ArrayList<>();
             parts.forEach(part -> events.addAll(Objects.requireNonNull(part.events())));
-            logs.answered(merge.position());
+            logs.ranges().answered(merge.position());
             give(group, new WatchedWrite(merge.position(), events, false), 0);
             if (gatheredBytes > TASK_BYTES_MAX) {
                 sendAll();

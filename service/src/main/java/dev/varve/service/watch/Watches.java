@@ -5,22 +5,19 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
-import dev.varve.service.ReadPool;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.feeds.LeaderContact;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
+import dev.varve.service.feeds.RangeLogs;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import java.time.Duration;
 import java.util.List;
@@ -41,16 +38,11 @@ public final class Watches implements AutoCloseable {
     /** The time limit for the read of a chunked string. */
     private static final long READ_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-    /** How long a new watch waits for a leader. The client can then try another node. */
-    static final long OPEN_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
-
     /** A watch ends after this time without a leader. */
     private static final Duration PATIENCE = Duration.ofSeconds(4);
 
-    private final ShardLogs logs;
+    private final NodeLogs logs;
     private final KeyValueService values;
-    private final ServedStore served;
-    private final ReadPool pool;
     private final WatchFeeder feeder;
     private final LeaderContact leader;
     private final AtomicInteger open = new AtomicInteger();
@@ -59,11 +51,9 @@ public final class Watches implements AutoCloseable {
     private final FairBudget unsettled = new FairBudget(8 << 20, 4 << 20);
 
     /** @param values reads chunked strings, of which the log has only parts */
-    public Watches(ShardLogs logs, KeyValueService values) {
+    public Watches(NodeLogs logs, KeyValueService values) {
         this.values = values;
         this.logs = logs;
-        this.served = logs.served();
-        this.pool = logs.pool();
         this.leader = new LeaderContact(logs, PATIENCE);
         this.feeder = new WatchFeeder(logs, leader);
     }
@@ -73,62 +63,13 @@ public final class Watches implements AutoCloseable {
      *
      * @param prefix the keys to watch begin with it
      * @param after reports the writes behind this one; null for those to come
-     * @param deadlineNanos until when it may wait for a leader, and for shards to reach {@code after}
+     * @param deadlineNanos until when it may wait for a leader, and for the logs to reach {@code after}
      */
     public void open(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
-        if (logs.isSharded() || served.replica().isCurrent(Consistency.LINEARIZABLE)) {
-            place(caller, prefix, after, deadlineNanos, watcher);
-            return;
-        }
         Executor suspended = watcher.suspend();
-        long now = watcher.nowNanos();
-        served.replica()
-                .awaitCurrent(
-                        Consistency.LINEARIZABLE,
-                        now + Math.min(deadlineNanos - now, OPEN_NANOS_MAX),
-                        failure -> suspended.execute(() -> {
-                            if (failure == null) {
-                                place(caller, prefix, after, deadlineNanos, watcher);
-                            } else {
-                                watcher.refused(ServiceException.of(failure));
-                            }
-                        }));
-    }
-
-    /** Finds the position at which a watch begins. */
-    private void place(
-            Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
-        try {
-            Store store = served.replica().store();
-            long now = store.revision(); // Read once, since a further write must be reported.
-            if (after != null && after.incarnation() != store.incarnation()) {
-                throw new ServiceException(
-                        ServiceException.Kind.OTHER_POSITION,
-                        "the position was counted by another incarnation of the store, such as before a restore");
-            }
-            if (logs.isSharded()) { // Asked only now, since the root's revisions after its split are no positions.
-                placeInShards(caller, prefix, after == null ? ShardFeed.NOW : after.revision(), deadlineNanos, watcher);
-                return;
-            }
-            if (after == null || after.revision() == now) {
-                begin(caller, prefix, now, false, watcher);
-                return;
-            }
-            find(caller, prefix, after.revision(), watcher);
-        } catch (StoreException e) {
-            watcher.refused(ServiceException.of(e));
-        } catch (ServiceException e) {
-            watcher.refused(e);
-        }
-    }
-
-    private void placeInShards(Caller caller, byte[] prefix, long after, long deadlineNanos, Watcher watcher) {
-        caller.current().require(Permission.READ, RangeQuery.prefix(prefix)); // Before any shard is raised.
-        Executor suspended = watcher.suspend();
-        WatchStart.Outcome outcome = new WatchStart.Outcome() {
+        RangeLogs.Start start = new RangeLogs.Start() {
             @Override
             public void found(long position, boolean isBehind) {
-                logs.answered(position);
                 suspended.execute(() -> {
                     try {
                         begin(caller, prefix, position, isBehind, watcher);
@@ -143,7 +84,11 @@ public final class Watches implements AutoCloseable {
                 suspended.execute(() -> watcher.refused(failure));
             }
         };
-        new WatchStart(logs, caller.tenant(), KeyRange.prefix(prefix), after, deadlineNanos, outcome).begin();
+        try {
+            logs.ranges().start(caller, prefix, after, deadlineNanos, start);
+        } catch (StoreException | ServiceException e) {
+            start.refused(ServiceException.ofRead(e));
+        }
     }
 
     /** @param readsFirst whether the watch must read to the end of the logs before it joins the others */
@@ -154,60 +99,24 @@ public final class Watches implements AutoCloseable {
         watcher.opened(new Watch(this, watcher, now, prefix, position, readsFirst));
     }
 
-    /** Checks whether the log has what follows a position, which may need the disk. */
-    private void find(Caller caller, byte[] prefix, long after, Watcher watcher) {
-        Executor suspended = watcher.suspend();
-        boolean begun = pool.begin(caller.tenant(), () -> {
-            ServiceException refusal = refusal(after);
-            suspended.execute(() -> {
-                try {
-                    if (refusal != null) {
-                        throw refusal;
-                    }
-                    begin(caller, prefix, after, true, watcher);
-                } catch (ServiceException e) {
-                    watcher.refused(e);
-                }
-            });
-        });
-        if (!begun) {
-            suspended.execute(() -> watcher.refused(
-                    new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads are waiting for the disk")));
-        }
-    }
-
-    /** The node has all committed writes, so a position that it has not reached is that of a lost write. */
-    private @Nullable ServiceException refusal(long after) {
-        try {
-            store().changes(after).close();
-            return null;
-        } catch (StoreException e) {
-            return ServiceException.of(e);
-        }
-    }
-
-    private Store store() {
-        return served.replica().store();
-    }
-
     /** Returns a reader of the logs for a watch that is behind. */
     Backlog backlog(Watch watch, Runnable wake) {
         return new Backlog(logs, unsettled, watch, wake);
     }
 
-    ShardLogs logs() {
-        return logs;
+    RangeLogs ranges() {
+        return logs.ranges();
     }
 
-    /** Holds a position in the present shards of some keys, and in the shards whose logs a watch has read. */
+    /** Holds a position in the present ranges of some keys, and in the ranges whose logs a watch has read. */
     void hold(KeyRange keys, Set<Integer> read, long position) {
-        Stream.concat(read.stream(), logs.shardsIn(keys).stream().map(Descriptor::id))
-                .forEach(shard -> logs.pastStrings().hold(shard, position));
+        Stream.concat(read.stream(), ranges().rangesIn(keys).stream().map(Descriptor::id))
+                .forEach(range -> ranges().holdStrings(range, position));
     }
 
     /** Returns the limit for a chunked string. */
     int valueBytesMax() {
-        return SizeLimits.of(store()).valueBytesMax();
+        return SizeLimits.of(logs.served().replica().store()).valueBytesMax();
     }
 
     /** Reads a state that has every write which a watch has seen. */
@@ -224,9 +133,7 @@ public final class Watches implements AutoCloseable {
         return switch (failure.kind()) {
             case CORRUPTION, IO -> {
                 logger.error("A watch cannot read the log behind revision {}: {}", position, failure.getMessage());
-                yield ServiceException.compacted(
-                        "the log cannot be read",
-                        logs.isSharded() ? served.replica().timeMicros() : store().revision());
+                yield ServiceException.compacted("the log cannot be read", ranges().newestPosition());
             }
             default -> ServiceException.of(failure);
         };

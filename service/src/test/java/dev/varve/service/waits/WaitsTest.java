@@ -16,7 +16,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
@@ -151,7 +151,7 @@ class WaitsTest {
                     }
                 });
         AuditLog audit = new AuditLog(() -> "a", InstantSource.system());
-        ShardLogs logs = new ShardLogs(node, new ReadPool(DIRECT, 1), allocator);
+        NodeLogs logs = new NodeLogs(node, new ReadPool(DIRECT, 1), allocator);
         waiters = new Waiters(logs, new LocalKeys(node, logs.pool(), audit), memory);
         channels = new Channels(logs, memory, 16);
     }

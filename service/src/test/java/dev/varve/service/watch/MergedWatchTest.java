@@ -145,7 +145,7 @@ class MergedWatchTest {
         return List.copyOf(shards.stream()
                 .flatMap(shard -> shard.log.stream().map(Entry::part))
                 .filter(part -> part.commitRevision() > after)
-                .sorted(Comparator.comparingInt(part -> part.source().shard()))
+                .sorted(Comparator.comparingInt(part -> part.source().range()))
                 .collect(Collectors.groupingBy(Part::commitRevision, TreeMap::new, Collectors.toList()))
                 .values());
     }

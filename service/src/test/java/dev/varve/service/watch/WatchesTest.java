@@ -18,7 +18,7 @@ import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.routing.KeyValueService;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
@@ -102,20 +102,22 @@ class WatchesTest {
     }
 
     private static Watches watches(ServedStore served) {
-        ShardLogs logs = logs(served);
+        NodeLogs logs = logs(served);
         return new Watches(logs, new KeyValueService(served, logs.pool()));
     }
 
-    private static ShardLogs logs(ServedStore served) {
-        return new ShardLogs(served, new ReadPool(Runnable::run, 1));
+    private static NodeLogs logs(ServedStore served) {
+        return new NodeLogs(served, new ReadPool(Runnable::run, 1));
     }
 
-    /** Returns a node whose replica is closed for the thread that feeds the watches. */
+    /** Returns a node whose replica is closed for each feed. */
     private static ServedStore unreadable(ServedStore served) {
         return (ServedStore) Proxy.newProxyInstance(
                 ServedStore.class.getClassLoader(), new Class<?>[] {ServedStore.class}, (_, method, arguments) -> {
                     if (method.getName().equals("replica")
-                            && Thread.currentThread().getName().equals("varve-watch")) {
+                            && StackWalker.getInstance()
+                                    .walk(frames -> frames.anyMatch(
+                                            frame -> frame.getClassName().endsWith("RootFeed")))) {
                         throw new StoreException(StoreException.Kind.CLOSED, "the store is closed");
                     }
                     return method.invoke(served, arguments);

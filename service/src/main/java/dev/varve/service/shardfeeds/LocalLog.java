@@ -1,14 +1,13 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.service.feeds.ClippedVisitor;
+import dev.varve.service.feeds.LogFeed;
 import dev.varve.storage.Changes;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.WriteVisitor;
-import java.time.Duration;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +20,7 @@ final class LocalLog implements LogReader, AutoCloseable {
     private final Replica replica;
     private final Store store;
     private final KeyRange keys;
-    private final Clip clip = new Clip();
+    private final ClippedVisitor clip;
 
     /** Null while the replica has not reached the position. */
     private @Nullable Changes changes;
@@ -38,6 +37,7 @@ final class LocalLog implements LogReader, AutoCloseable {
         this.replica = replica;
         this.store = replica.store();
         this.keys = keys;
+        this.clip = new ClippedVisitor(keys);
         this.position = position;
         this.part = part;
     }
@@ -56,7 +56,7 @@ final class LocalLog implements LogReader, AutoCloseable {
             lineage = logs.lineage(shard);
             lost = lineage.lost(keys);
         }
-        position = position == ShardFeed.NOW ? visible : position;
+        position = position == LogFeed.NOW ? visible : position;
         if (changes == null && position + Long.signum(part) <= visible && moved() == null) {
             open();
         }
@@ -78,9 +78,8 @@ final class LocalLog implements LogReader, AutoCloseable {
     @Override
     public boolean next(WriteVisitor visitor) {
         Changes reader = changes;
-        clip.visitor = visitor;
-        clip.shown = false;
-        if (reader == null || !hasMore() || !reader.visitRecord(clip)) {
+        WriteVisitor clipped = clip.showingTo(visitor);
+        if (reader == null || !hasMore() || !reader.visitRecord(clipped)) {
             return false;
         }
         position = Math.min(reader.position(), lost); // The finish of a source may follow writes of the merged shard.
@@ -90,7 +89,7 @@ final class LocalLog implements LogReader, AutoCloseable {
 
     /** Returns whether the last call of {@link #next} has shown a change. */
     boolean hasShown() {
-        return clip.shown;
+        return clip.hasShown();
     }
 
     @Override
@@ -120,12 +119,7 @@ final class LocalLog implements LogReader, AutoCloseable {
 
     @Override
     public @Nullable Lineage moved() {
-        return position != ShardFeed.NOW && (position < lineage.born() || position >= lost) ? lineage : null;
-    }
-
-    /** See {@link Changes#await}. */
-    boolean await(Duration timeout) throws InterruptedException {
-        return changes != null && changes.await(timeout);
+        return position != LogFeed.NOW && (position < lineage.born() || position >= lost) ? lineage : null;
     }
 
     /** Releases the memory until the next call. */
@@ -139,60 +133,6 @@ final class LocalLog implements LogReader, AutoCloseable {
     public void close() {
         if (changes != null) {
             changes.close();
-        }
-    }
-
-    private final class Clip implements WriteVisitor {
-
-        private WriteVisitor visitor = WriteVisitor.NONE;
-        private boolean shown;
-
-        private WriteVisitor show() {
-            shown = true;
-            return visitor;
-        }
-
-        @Override
-        public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {
-            if (keys.contains(key)) {
-                show().put(key, isHead, value);
-            }
-        }
-
-        @Override
-        public void delete(byte[] key, boolean expired) {
-            if (keys.contains(key)) {
-                show().delete(key, expired);
-            }
-        }
-
-        @Override
-        public void listedDelete(byte[] key, boolean expired) {
-            if (keys.contains(key)) {
-                show().listedDelete(key, expired);
-            }
-        }
-
-        @Override
-        public void event(byte[] key, Supplier<byte[]> event) {
-            if (keys.contains(key)) {
-                show().event(key, event);
-            }
-        }
-
-        @Override
-        public void deleteRange(KeyRange range) {
-            KeyRange common = Descriptor.intersection(range, keys);
-            if (!common.isEmpty()) {
-                show().deleteRange(common);
-            }
-        }
-
-        @Override
-        public void message(byte[] channel, boolean sharded, int scope, Supplier<byte[]> message) {
-            if (keys.contains(channel)) {
-                show().message(channel, sharded, scope, message);
-            }
         }
     }
 }

@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
@@ -122,7 +122,7 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
         }
         known.lastNode = given.getKey();
         peers.awaitUsers(given.getValue().usersRevision, peers.in(WAIT_MILLIS_MAX));
-        logs.served().replica().store().state().users().awaitReported();
+        logs.node.served().replica().store().state().users().awaitReported();
         return given.getValue().value;
     }
 }

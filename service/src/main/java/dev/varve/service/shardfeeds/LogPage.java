@@ -1,8 +1,9 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.service.feeds.Interest;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
 import dev.varve.storage.format.ScopedChannel;

@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.storage.WriteVisitor;
 import org.jspecify.annotations.Nullable;

@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -9,6 +9,9 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.service.ReadPool;
+import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.NodeLogs;
+import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
@@ -70,7 +73,7 @@ class LogPageTest {
     void write(@TempDir Path data) {
         Store store = Store.open(data, StoreOptions.defaults());
         served = new StandaloneStore(store, "a", Runnable::run);
-        logs = new ShardLogs(served, new ReadPool(Runnable::run, 1), allocator);
+        logs = new ShardLogs(new NodeLogs(served, new ReadPool(Runnable::run, 1), allocator), Shards.of(served));
         new Random(1).nextBytes(large);
         store.put(new byte[] {'a'}, new byte[1]);
         before = store.revision();

@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;

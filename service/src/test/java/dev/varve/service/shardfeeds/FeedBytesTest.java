@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
@@ -12,6 +12,10 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.service.ReadPool;
+import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.NodeLogs;
+import dev.varve.service.feeds.RangeLogs;
+import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
@@ -50,7 +54,7 @@ class FeedBytesTest {
         refusal("log too short", new Refusal(12, true));
         question("question for a round", ShardRevisions.REVISION, ShardRevisions.CURRENT);
         question("question for a later revision", ShardRevisions.REVISION, 3L);
-        answer("revision", ShardRevisions.REVISION, new ShardLogs.Confirmed(4, Descriptor.UNSHARDED));
+        answer("revision", ShardRevisions.REVISION, new RangeLogs.Confirmed(4, Descriptor.UNSHARDED));
         question("question for a reached revision", LostPositions.REACHED, 3L);
         answer("reached revision", LostPositions.REACHED, 4L);
         GoldenFile.compare("feeds.txt", lines.toString());
@@ -64,7 +68,7 @@ class FeedBytesTest {
             store.put(bytes("other"), bytes("v"));
             store.delete(bytes("k1"));
             store.deleteRange(new KeyRange(bytes("k"), bytes("l")));
-            ShardLogs logs = new ShardLogs(served, new ReadPool(Runnable::run, 1));
+            ShardLogs logs = new ShardLogs(new NodeLogs(served, new ReadPool(Runnable::run, 1)), Shards.of(served));
             try (LocalLog log = new LocalLog(logs, served.replica(), asked.keys(), 0, 0)) {
                 log.refresh();
                 pages.add(LogPage.encode(log, asked.interest(), asked.bytesMax(), () -> 0));

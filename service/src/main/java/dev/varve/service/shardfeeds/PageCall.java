@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
@@ -8,6 +8,7 @@ import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
+import dev.varve.service.feeds.Interest;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
@@ -87,7 +88,7 @@ final class PageCall implements AutoCloseable {
 
     /** A large page was charged before the call. The others are only counted, so small changes never wait. */
     private void keep(ShardLogs logs, int bytes) {
-        try (Account memory = logs.allocator().open(Purpose.WORK)) {
+        try (Account memory = logs.node.allocator().open(Purpose.WORK)) {
             if (bytes > UNCOUNTED_BYTES && !ShardLogs.isLarge(request.bytesMax)) {
                 memory.adopt(bytes);
             }

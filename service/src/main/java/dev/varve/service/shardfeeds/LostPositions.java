@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
@@ -7,6 +7,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.RangeLogs;
 import dev.varve.storage.Changes;
 import dev.varve.storage.CompactedException;
 import dev.varve.storage.WriteVisitor;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * files. After each start of the cluster, the root has a gap from its last entry to that start. Shards may have written
  * in the gap. So a position in it is lost only if none of the watched shards had reached it before the gap's end.
  */
-public final class LostPositions {
+final class LostPositions {
 
     private static final Codec<Long> NUMBER = Codec.ofFields(BodyWriter::i64, BodyReader::i64);
 
@@ -51,13 +52,13 @@ public final class LostPositions {
      * @param shards the watched shards
      * @param then receives null, or why no watch can begin there; on any thread
      */
-    public static void check(
+    static void check(
             ShardLogs logs,
             Tenant tenant,
-            List<ShardLogs.Confirmed> shards,
+            List<RangeLogs.Confirmed> shards,
             long position,
             Consumer<@Nullable ServiceException> then) {
-        RevisionGap gap = logs.served().replica().store().state().gaps().around(position);
+        RevisionGap gap = logs.node.served().replica().store().state().gaps().around(position);
         if (gap == null) {
             then.accept(null);
             return;
@@ -67,7 +68,7 @@ public final class LostPositions {
                 0,
                 () -> shards.stream()
                         .filter(each -> each.revision() >= position)
-                        .anyMatch(each -> REACHED.ask(logs, each.shard().id(), position, 0) < gap.end()));
+                        .anyMatch(each -> REACHED.ask(logs, each.range().id(), position, 0) < gap.end()));
         var _ = reached.whenComplete((isKept, failure) -> {
             if (failure != null) {
                 then.accept(new ServiceException(

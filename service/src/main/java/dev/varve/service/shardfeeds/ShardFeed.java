@@ -1,9 +1,12 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
 import dev.varve.replication.node.Replica;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.LogFeeds;
+import dev.varve.service.feeds.Silence;
 import dev.varve.storage.CompactedException;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -20,18 +23,12 @@ import org.slf4j.LoggerFactory;
  * where it can, and otherwise pages from another one. All replicas have the same log, so it may switch at any record.
  *
  * <p>Where the shard does not have all these keys, the feed closes itself. Feeds of the children, of the parents, or
- * of the merged shard take its place among its {@link ShardFeeds}.
+ * of the merged shard take its place among its {@link LogFeeds}.
  *
  * <p>A feed does not read the frozen source of a merge, and waits for its finish or abort. It does so even if the
  * merged shard already serves. A feed also waits while its replica has a later change of users than this node.
- *
- * <p>One thread at a time uses a feed. Only {@link #refresh} and {@link #next} wait for the disk, and neither waits for
- * another node.
  */
-public final class ShardFeed implements AutoCloseable {
-
-    /** Stands for the position of a feed that begins at the revision which it first finds. */
-    public static final long NOW = -1;
+final class ShardFeed extends LogFeed {
 
     private static final Logger logger = LoggerFactory.getLogger(ShardFeed.class);
 
@@ -47,20 +44,13 @@ public final class ShardFeed implements AutoCloseable {
     /** It must also have asked so often, since a slow reader asks rarely. */
     private static final int PAGELESS_CALLS_MIN = 3;
 
-    private final ShardFeeds owner;
+    /** The pages of all feeds of a reader have about this size together. */
+    private static final int PAGES_BYTES = 1 << 20;
+
+    private static final int PAGE_BYTES_MIN = 16 << 10;
+    private static final int PAGE_BYTES_MAX = 256 << 10;
+
     private final ShardLogs logs;
-    private final int shard;
-    private final KeyRange keys;
-
-    private long position;
-    private long part;
-    private long commitRevision;
-    private long settled;
-
-    /** The revision of the replica when it was last looked at, or -1. */
-    private long end = -1;
-
-    private boolean closed;
     private @Nullable LocalLog local;
     private @Nullable PageCall call;
 
@@ -93,95 +83,28 @@ public final class ShardFeed implements AutoCloseable {
 
     private long stalledNanos;
 
-    ShardFeed(ShardFeeds owner, int shard, KeyRange keys, long position, long part, long settled) {
-        this.owner = owner;
-        this.logs = owner.logs;
-        this.silence = logs.silence(PAGELESS_MAX);
-        this.shard = shard;
-        this.keys = keys;
-        this.position = position;
-        this.part = part;
-        this.settled = settled;
+    ShardFeed(ShardLogs logs, LogFeeds owner, int range, KeyRange keys, long position, long part, long settled) {
+        super(owner, range, keys, position, part, settled);
+        this.logs = logs;
+        this.silence = owner.logs.silence(PAGELESS_MAX);
     }
 
-    public int shard() {
-        return shard;
-    }
-
-    public KeyRange keys() {
-        return keys;
-    }
-
-    /** The revision of the shard up to which all writes were shown, or {@link #NOW}. It changes after a visit. */
-    public long position() {
-        return position;
-    }
-
-    long part() {
-        return part;
-    }
-
-    /** Returns whether this feed has all keys, and shows their writes in the order of their commit revisions. */
-    public boolean isWholeLog() {
-        return shard == Descriptor.ROOT && keys.equals(KeyRange.all());
-    }
-
-    /** Returns whether only some records of a large write were shown. */
-    public boolean isWithinWrite() {
-        return part != 0;
-    }
-
-    /** The revision of the last write that was shown in whole or in part, or a later one. */
-    public long revision() {
-        return isWithinWrite() ? position + 1 : position;
-    }
-
-    /** The commit revision of the last record that had a change. */
-    public long commitRevision() {
-        return commitRevision;
-    }
-
-    /** A revision that the commit revisions of all further writes exceed. */
-    public long settled() {
-        return shard == Descriptor.ROOT ? position : settled;
-    }
-
-    /** The revision up to which {@link #next} goes on a replica of this node; -1 until a log was found. */
-    public long end() {
-        return end;
-    }
-
-    /** Returns whether the feed has shown all that its replica had at the last look. */
-    public boolean isAtEnd() {
-        return end >= 0 && position >= end;
-    }
-
-    /** Compares the places of two feeds of the same keys. The one that has read more is greater. */
-    public int comparePlace(ShardFeed other) {
-        return position == other.position ? Long.compare(part, other.part) : Long.compare(position, other.position);
-    }
-
-    /** Returns one feed for the keys of this one and of the next, if both are neighbours at the same place of a log. */
-    @Nullable
-    ShardFeed joinedWith(ShardFeed next) {
-        if (shard != next.shard
-                || shard == Descriptor.ROOT
+    @Override
+    protected @Nullable LogFeed joinedWith(LogFeed next) {
+        if (range != next.range()
+                || range == Descriptor.ROOT
                 || position == NOW
                 || comparePlace(next) != 0
-                || !Merge.areNeighbours(keys, next.keys)) {
+                || !Merge.areNeighbours(keys, next.keys())) {
             return null;
         }
-        KeyRange both = new KeyRange(keys.start(), next.keys.end());
-        return new ShardFeed(owner, shard, both, position, part, Math.max(settled, next.settled));
+        KeyRange both = new KeyRange(keys.start(), next.keys().end());
+        return new ShardFeed(logs, owner, range, both, position, part, Math.max(settled, next.settled()));
     }
 
     // ---- Reading ----
 
-    /**
-     * Looks how far the replica on this node can be read now.
-     *
-     * @throws StoreException if it cannot be read, and the cluster has no shards
-     */
+    @Override
     public void refresh() {
         if (closed || page() != null) {
             return;
@@ -198,10 +121,7 @@ public final class ShardFeed implements AutoCloseable {
     }
 
     private @Nullable LocalLog localLog() {
-        if (local != null && !logs.isSharded()) {
-            return local;
-        }
-        Replica replica = logs.replica(shard);
+        Replica replica = logs.replica(range);
         if (replica == null
                 || !ShardLogs.isOfUse(replica, position)
                 || (isSame(replica, unreadable) && position < readableFrom)) {
@@ -221,25 +141,14 @@ public final class ShardFeed implements AutoCloseable {
     }
 
     private void readElsewhere(StoreException failure) {
-        if (!logs.isSharded()) {
-            throw failure;
-        }
-        logger.debug("The log of shard {} is read on another node after revision {}", shard, position, failure);
-        unreadable = local == null ? logs.replica(shard) : local.replica();
+        logger.debug("The log of shard {} is read on another node after revision {}", range, position, failure);
+        unreadable = local == null ? logs.replica(range) : local.replica();
         readableFrom = failure instanceof CompactedException compacted ? compacted.oldest() : position + 1;
         drained = false;
         closeLocal();
     }
 
-    /**
-     * Shows the next record, which may have nothing for these keys.
-     *
-     * @param visitor if it throws, the feed stays before the record
-     * @return false if no record is at hand
-     * @throws ServiceException of kind {@code COMPACTED} if no replica has the record, and {@code NO_LEADER} if none
-     *     has sent it for a long time
-     * @throws StoreException as {@link #refresh} does, or if a record fails after a part of it was shown
-     */
+    @Override
     public boolean next(WriteVisitor visitor) {
         LocalLog log = local;
         if (log == null) {
@@ -267,7 +176,7 @@ public final class ShardFeed implements AutoCloseable {
             if (ended != null) {
                 closeCall();
             }
-            if (!closed && logs.isGone(shard)) {
+            if (!closed && logs.isGone(range)) {
                 leaveGoneShard();
             } else if (ended != null) {
                 requireLog(ended.failure());
@@ -289,7 +198,7 @@ public final class ShardFeed implements AutoCloseable {
     private void leaveGoneShard() {
         if (heirBorn > 0) {
             throw ServiceException.compacted(
-                    "shard " + shard + " had the changes after revision " + position + ", but was merged and deleted;"
+                    "shard " + range + " had the changes after revision " + position + ", but was merged and deleted;"
                             + " the oldest possible position is " + heirBorn,
                     heirBorn);
         }
@@ -298,12 +207,12 @@ public final class ShardFeed implements AutoCloseable {
         owner.wake.run();
     }
 
-    /** Returns whether the feed reads no replica on this node now. */
+    @Override
     public boolean isRemote() {
         return local == null;
     }
 
-    /** Returns whether records from another node are at hand. */
+    @Override
     public boolean hasPage() {
         return page() != null;
     }
@@ -323,10 +232,10 @@ public final class ShardFeed implements AutoCloseable {
             return;
         }
         long oldest = failure.oldest;
-        boolean isHeld = logs.isHeldByJob(shard);
+        boolean isHeld = logs.isHeldByJob(range);
         if (oldest != Long.MAX_VALUE && (failure.isCompacted || (!isHeld && ++doubts > DOUBTS_MAX))) {
             throw ServiceException.compacted(
-                    "no replica of shard " + shard + " has the changes after revision " + position
+                    "no replica of shard " + range + " has the changes after revision " + position
                             + " in its log; the oldest possible position is " + oldest,
                     oldest);
         }
@@ -335,7 +244,7 @@ public final class ShardFeed implements AutoCloseable {
         if (silence.isTooLong(pagelessNanos, now, isHeld) && pagelessCalls >= PAGELESS_CALLS_MIN) {
             throw new ServiceException(
                     ServiceException.Kind.NO_LEADER,
-                    "no replica of shard " + shard + " has sent its changes for " + silence.limitSeconds()
+                    "no replica of shard " + range + " has sent its changes for " + silence.limitSeconds()
                             + " s. Try again, or use a node with a replica");
         }
     }
@@ -359,27 +268,14 @@ public final class ShardFeed implements AutoCloseable {
         position = begins ? NOW : from;
         for (Lineage.Share share : lineage.divide(keys, from)) {
             ShardFeed next = new ShardFeed(
-                    owner, share.shard(), share.keys(), position, 0, lineage.isSettledAt(from) ? from : 0);
+                    logs, owner, share.shard(), share.keys(), position, 0, lineage.isSettledAt(from) ? from : 0);
             next.heirBorn = from < lineage.born() ? lineage.born() : 0;
             owner.add(next);
         }
         owner.wake.run();
     }
 
-    /** Passes over the rest of a large write. */
-    public void skipWrite() {
-        if (isWithinWrite()) {
-            position++;
-            part = 0;
-            neededBytes = 0;
-            drained = false;
-            closeLocal();
-            closeCall();
-            refresh();
-        }
-    }
-
-    /** Releases the memory of the last record until the next call. */
+    @Override
     public void pause() {
         if (local != null) {
             local.pause();
@@ -388,8 +284,8 @@ public final class ShardFeed implements AutoCloseable {
 
     // ---- Waiting ----
 
-    /** Makes sure that the reader is woken when {@link #next} may find more, and within some seconds anyway. */
-    void fetch() {
+    @Override
+    protected void fetch() {
         if (closed || waiting.get()) {
             return;
         }
@@ -406,13 +302,17 @@ public final class ShardFeed implements AutoCloseable {
             }
         } else if (drained) {
             drained = false;
-            logs.revisions(shard).await(end, beginWait());
+            logs.revisions(range).await(end, beginWait());
         } else {
-            int bytesMax = Math.max(owner.pageBytes(), neededBytes);
+            int bytesMax = Math.max(pageBytes(), neededBytes);
             PageCall.Request request =
                     new PageCall.Request(owner.tenant, position, part, bytesMax, keys, owner.interest());
-            call = new PageCall(logs, shard, request, owner.wake);
+            call = new PageCall(logs, range, request, owner.wake);
         }
+    }
+
+    private int pageBytes() {
+        return Math.clamp(PAGES_BYTES / Math.max(1, owner.all().size()), PAGE_BYTES_MIN, PAGE_BYTES_MAX);
     }
 
     private Runnable beginWait() {
@@ -434,25 +334,20 @@ public final class ShardFeed implements AutoCloseable {
         }
     }
 
-    /** Waits on this thread for a write of a store without shards. Returns false if there is none. */
-    boolean await(Duration timeout) throws InterruptedException {
-        return local != null && local.await(timeout);
-    }
-
-    /** Requests a raise if the shard would not settle a revision by itself. The caller repeats this while it waits. */
+    @Override
     public void settle(long revision) {
-        if (settled() >= revision || !isAtEnd() || shard == Descriptor.ROOT) {
+        if (settled() >= revision || !isAtEnd() || range == Descriptor.ROOT) {
             return;
         }
         long now = logs.nanos();
         if (end < revision) {
-            logs.raise(shard, revision);
+            logs.raise(range, revision);
         } else if (stalledAt != settled) {
             stalledAt = settled;
             stalledNanos = now;
         } else if (now - stalledNanos > SETTLE_NANOS) { // An entry with the time settles nothing.
             stalledNanos = now;
-            logs.revisions(shard).raise(revision, true);
+            logs.revisions(range).raise(revision, true);
         }
     }
 
@@ -474,12 +369,11 @@ public final class ShardFeed implements AutoCloseable {
         }
     }
 
-    /** Ends the feed, and takes it out of its {@link ShardFeeds}. */
     @Override
-    public void close() {
-        closed = true;
+    protected void closeReaders() {
+        neededBytes = 0;
+        drained = false;
         closeLocal();
         closeCall();
-        owner.remove(this);
     }
 }

@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -8,10 +8,16 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.LogFeeds;
+import dev.varve.service.feeds.NodeLogs;
+import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
 import java.lang.reflect.Proxy;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Feeds on a node without a replica, whose calls for pages are all refused. */
@@ -22,14 +28,20 @@ class ShardFeedTest {
     private final ServedStore node = (ServedStore) Proxy.newProxyInstance(
             ServedStore.class.getClassLoader(),
             new Class<?>[] {ServedStore.class},
-            (_, method, _) -> method.getName().equals("nanos") ? TimeUnit.SECONDS.toNanos(seconds) : null);
-    private final ShardFeeds feeds = new ShardFeeds(
-            new ShardLogs(node, new ReadPool(Runnable::run, 1)),
-            Tenant.SYSTEM,
-            Interest.Kind.MESSAGES,
-            Stream::empty,
-            () -> {});
-    private final ShardFeed feed = new ShardFeed(feeds, 1, KeyRange.all(), 5, 0, 0);
+            (_, method, _) -> switch (method.getName()) {
+                case "nanos" -> (Object) TimeUnit.SECONDS.toNanos(seconds);
+                case "electionMillis" -> (Object) 0;
+                default -> null;
+            });
+    private final ShardLogs logs = new ShardLogs(new NodeLogs(node, new ReadPool(Runnable::run, 1)), Shards.of(node));
+    private final LogFeeds feeds =
+            new LogFeeds(logs.node, Tenant.SYSTEM, Interest.Kind.MESSAGES, Stream::empty, () -> {});
+    private final ShardFeed feed = new ShardFeed(logs, feeds, 1, KeyRange.all(), 5, 0, 0);
+
+    @BeforeEach
+    void takeOver() {
+        logs.node.handover().expect(logs, () -> true, _ -> {}, _ -> {});
+    }
 
     private void refuseAfter(int pauseSeconds) {
         seconds += pauseSeconds;
@@ -59,9 +71,9 @@ class ShardFeedTest {
         feeds.add(3, keys('e', 'f'), 7);
         feeds.add(4, keys('f', 'g'), 7);
         feeds.add(4, keys('g', 'h'), 8);
-        feeds.add(new ShardFeed(feeds, 4, keys('h', 'i'), 8, 99, 0));
-        feeds.add(4, keys('i', 'j'), ShardFeed.NOW);
-        feeds.add(4, keys('j', 'k'), ShardFeed.NOW);
+        feeds.add(new ShardFeed(logs, feeds, 4, keys('h', 'i'), 8, 99, 0));
+        feeds.add(4, keys('i', 'j'), LogFeed.NOW);
+        feeds.add(4, keys('j', 'k'), LogFeed.NOW);
 
         feeds.joinNeighbours();
 
@@ -74,10 +86,10 @@ class ShardFeedTest {
     void aReaderThatIsBehindInOneParentGetsTheOtherKeysOfAJoinedFeed() {
         feeds.add(1, keys('a', 'm'), 5);
 
-        feeds.addAt(new ShardFeed(feeds, 3, keys('a', 'z'), 30, 0, 30));
+        feeds.addAt(new ShardFeed(logs, feeds, 3, keys('a', 'z'), 30, 0, 30));
 
         assertThat(feeds.all())
-                .extracting(ShardFeed::shard, ShardFeed::keys, ShardFeed::position)
+                .extracting(LogFeed::range, LogFeed::keys, LogFeed::position)
                 .containsExactly(tuple(1, keys('a', 'm'), 5L), tuple(3, keys('m', 'z'), 30L));
     }
 

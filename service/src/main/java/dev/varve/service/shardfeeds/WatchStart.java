@@ -1,12 +1,11 @@
-package dev.varve.service.watch;
+package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
-import dev.varve.service.feeds.LostPositions;
-import dev.varve.service.feeds.ShardFeed;
-import dev.varve.service.feeds.ShardFeeds;
-import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.LogFeeds;
+import dev.varve.service.feeds.RangeLogs;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
 import java.util.List;
@@ -23,22 +22,13 @@ final class WatchStart {
     private static final long POLL_MILLIS_MIN = 5;
     private static final long POLL_MILLIS_MAX = 500;
 
-    /** Receives the outcome once, on any thread. */
-    interface Outcome {
-
-        /** Reports the position, and whether the client has named one that a shard has passed. */
-        void found(long position, boolean isBehind);
-
-        void refused(ServiceException failure);
-    }
-
     private final ShardLogs logs;
     private final Tenant tenant;
     private final KeyRange keys;
     private final long deadlineNanos;
     private final boolean fromNow;
-    private final Outcome outcome;
-    private final ShardFeeds probes;
+    private final RangeLogs.Start outcome;
+    private final LogFeeds probes;
 
     private long position;
     private long pauseMillis = POLL_MILLIS_MIN;
@@ -49,28 +39,27 @@ final class WatchStart {
     private boolean ended;
 
     /** @param after a revision, or {@link ShardFeed#NOW} */
-    WatchStart(ShardLogs logs, Tenant tenant, KeyRange keys, long after, long deadlineNanos, Outcome outcome) {
+    WatchStart(ShardLogs logs, Tenant tenant, KeyRange keys, long after, long deadlineNanos, RangeLogs.Start outcome) {
         this.logs = logs;
         this.tenant = tenant;
         this.keys = keys;
         this.position = after;
-        this.fromNow = after == ShardFeed.NOW;
+        this.fromNow = after == LogFeed.NOW;
         this.deadlineNanos = deadlineNanos;
         this.outcome = outcome;
-        this.probes = new ShardFeeds(
-                logs,
+        this.probes = new LogFeeds(
+                logs.node,
                 tenant,
                 Interest.Kind.KEYS,
                 Stream::empty,
-                () -> logs.pool().goOn(tenant, this::probe));
+                () -> logs.node.pool().goOn(tenant, this::probe));
     }
 
     void begin() {
-        long now = logs.nanos();
-        logs.confirm(List.of(keys), now + Math.min(deadlineNanos - now, Watches.OPEN_NANOS_MAX), this::confirmed);
+        logs.confirm(List.of(keys), logs.node.startDeadline(deadlineNanos), this::confirmed);
     }
 
-    private void confirmed(List<ShardLogs.Confirmed> shards, @Nullable ServiceException failure) {
+    private void confirmed(List<RangeLogs.Confirmed> shards, @Nullable ServiceException failure) {
         if (failure != null) {
             outcome.refused(failure);
         } else if (fromNow) {
@@ -86,31 +75,36 @@ final class WatchStart {
         }
     }
 
-    private void place(List<ShardLogs.Confirmed> shards) {
+    private void place(List<RangeLogs.Confirmed> shards) {
         long highest =
-                shards.stream().mapToLong(ShardLogs.Confirmed::revision).max().orElse(0);
-        position = position == ShardFeed.NOW ? highest : position;
-        List<ShardLogs.Confirmed> lower =
+                shards.stream().mapToLong(RangeLogs.Confirmed::revision).max().orElse(0);
+        position = position == LogFeed.NOW ? highest : position;
+        List<RangeLogs.Confirmed> lower =
                 shards.stream().filter(shard -> shard.revision() < position).toList();
         if (!lower.isEmpty()) {
             // No floor comes from a client, so a position in the future waits for the time.
-            if (position <= Math.max(highest, logs.served().replica().timeMicros())) {
-                lower.forEach(shard -> logs.raise(shard.shard().id(), position));
+            if (position <= Math.max(highest, logs.node.served().replica().timeMicros())) {
+                lower.forEach(shard -> logs.raise(shard.range().id(), position));
             }
             askAgain(lower.getFirst());
         } else if (fromNow || position == highest) {
-            outcome.found(position, false);
-        } else if (!logs.pool().begin(tenant, this::beginProbes)) {
+            found(false);
+        } else if (!logs.node.pool().begin(tenant, this::beginProbes)) {
             outcome.refused(
                     new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads are waiting for the disk"));
         }
     }
 
-    private void askAgain(ShardLogs.Confirmed lower) {
+    private void found(boolean isBehind) {
+        logs.answered(position);
+        outcome.found(position, isBehind);
+    }
+
+    private void askAgain(RangeLogs.Confirmed lower) {
         if (deadlineNanos - logs.nanos() <= TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
             outcome.refused(new ServiceException(
                     ServiceException.Kind.NO_LEADER,
-                    "shard " + lower.shard().id() + " did not reach the requested revision before the deadline; it is"
+                    "shard " + lower.range().id() + " did not reach the requested revision before the deadline; it is"
                             + " at revision " + lower.revision()));
             return;
         }
@@ -140,20 +134,20 @@ final class WatchStart {
                     ? compacted
                     : new ServiceException(
                             ServiceException.Kind.NO_LEADER,
-                            "no replica of shard " + probes.all().getFirst().shard() + " has answered in time");
+                            "no replica of shard " + probes.all().getFirst().range() + " has answered in time");
         } catch (RuntimeException e) {
             failure = ServiceException.ofRead(e);
         }
         ended = true;
         probes.close();
         if (failure == null) {
-            outcome.found(position, true);
+            found(true);
         } else {
             outcome.refused(failure);
         }
     }
 
-    private void probe(ShardFeed feed) {
+    private void probe(LogFeed feed) {
         try {
             feed.refresh();
             boolean more = true;

@@ -1,26 +1,30 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
-import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
-import dev.varve.service.ReadPool;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.RangeQuery;
+import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.LogFeeds;
+import dev.varve.service.feeds.NodeLogs;
+import dev.varve.service.feeds.PastString;
+import dev.varve.service.feeds.RangeLogs;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -39,10 +43,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The logs that the readers of a node can follow. It also answers the readers of other nodes. Until the cluster has
- * shards it sends nothing, and the methods that concern other shards must not be called. Thread-safe.
+ * The logs of many shards, on this node or on others. It also answers the readers of other nodes. Thread-safe.
  */
-public final class ShardLogs {
+public final class ShardLogs implements RangeLogs {
 
     /** The pause after a question that no replica has answered. */
     static final long RETRY_MILLIS = 50;
@@ -55,10 +58,7 @@ public final class ShardLogs {
     /** A question takes at least so much of the budget, so the budget also limits their number. */
     private static final int QUESTION_BYTES = 64 << 10;
 
-    private final ServedStore served;
-    private final ReadPool pool;
-    private final Allocator allocator;
-    private final @Nullable ShardHost host;
+    final NodeLogs node;
     private final Shards shards;
     private final Map<Integer, ShardRevisions> revisions = new ConcurrentHashMap<>();
 
@@ -76,77 +76,73 @@ public final class ShardLogs {
 
     private final PastStrings pastStrings = new PastStrings(this);
     private final AtomicBoolean sweeps = new AtomicBoolean();
-    private volatile boolean sharded;
 
-    /** A revision of a shard that has all writes which were answered before some moment, and its keys then. */
-    public record Confirmed(long revision, Descriptor shard) {}
-
-    /** Creates logs whose readers are refused no memory. */
-    public ShardLogs(ServedStore served, ReadPool pool) {
-        this(served, pool, Allocator.unlimited());
+    ShardLogs(NodeLogs node, Shards shards) {
+        this.node = node;
+        this.shards = shards;
+        largePages.chargeTo(node.allocator(), Purpose.WORK);
+        largeUnderWay.chargeTo(node.allocator(), Purpose.WORK);
     }
 
-    /** @param pool reads the log for other nodes */
-    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
-    public ShardLogs(ServedStore served, ReadPool pool, Allocator allocator) {
-        this.served = served;
-        this.pool = pool;
-        this.allocator = allocator;
-        largePages.chargeTo(allocator, Purpose.WORK);
-        largeUnderWay.chargeTo(allocator, Purpose.WORK);
-        this.host = served.shards();
-        this.shards = Shards.of(served);
-        forgetGoneIn(revisions);
-        forgetGoneIn(lineages);
-        if (host != null) {
-            PageCall.PAGE.serve(host, (replica, request) -> PageCall.answer(this, replica, request));
-            ShardRevisions.REVISION.serve(host, (replica, after) -> ShardRevisions.answer(this, replica, after));
-            LostPositions.REACHED.serve(host, (replica, position) -> LostPositions.answer(this, replica, position));
-            pastStrings.serve(host);
+    /** Answers the readers of other nodes, and takes over once there are shards. Does nothing on a single server. */
+    public static void install(NodeLogs node) {
+        ShardHost host = node.served().shards();
+        if (host == null) {
+            return;
         }
-    }
-
-    public ServedStore served() {
-        return served;
-    }
-
-    public ReadPool pool() {
-        return pool;
-    }
-
-    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
-    public Allocator allocator() {
-        return allocator;
-    }
-
-    public PastStrings pastStrings() {
-        return pastStrings;
+        Shards shards = Shards.of(node.served());
+        ShardLogs logs = new ShardLogs(node, shards);
+        shards.onChange(() -> {
+            logs.revisions.keySet().removeIf(logs::isGone);
+            logs.lineages.keySet().removeIf(logs::isGone);
+        });
+        PageCall.PAGE.serve(host, (replica, request) -> PageCall.answer(logs, replica, request));
+        ShardRevisions.REVISION.serve(host, (replica, after) -> ShardRevisions.answer(logs, replica, after));
+        LostPositions.REACHED.serve(host, (replica, position) -> LostPositions.answer(logs, replica, position));
+        logs.pastStrings.serve(host);
+        node.handover().expect(logs, shards::isSharded, shards::learn, shards::onChange);
     }
 
     public Peers peers() {
         return shards.host().peers();
     }
 
-    public long nanos() {
-        return served.nanos();
+    long nanos() {
+        return node.nanos();
     }
 
-    /** Returns whether the cluster has shards. It is true before the root's split is visible, and then stays so. */
-    public boolean isSharded() {
-        if (!sharded
-                && host != null
-                && (host.isSharded() || served.replica().store().state().isSharded())) {
-            sharded = true;
-        }
-        return sharded;
-    }
-
-    /** Returns the replica of a shard on this node, or null. */
+    @Override
     public @Nullable Replica replica(int shard) {
-        if (shard == Descriptor.ROOT) {
-            return served.replica();
-        }
-        return host == null ? null : host.replica(shard);
+        return shard == Descriptor.ROOT
+                ? node.served().replica()
+                : shards.host().replica(shard);
+    }
+
+    @Override
+    public LogFeed open(LogFeeds owner, int shard, KeyRange keys, long position, long part, long settled) {
+        return new ShardFeed(this, owner, shard, keys, position, part, settled);
+    }
+
+    @Override
+    public void start(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Start start) {
+        long position = node.revisionOf(after);
+        caller.current().require(Permission.READ, RangeQuery.prefix(prefix)); // Before any shard is raised.
+        new WatchStart(this, caller.tenant(), KeyRange.prefix(prefix), position, deadlineNanos, start).begin();
+    }
+
+    @Override
+    public long newestPosition() {
+        return node.served().replica().timeMicros();
+    }
+
+    @Override
+    public void holdStrings(int shard, long position) {
+        pastStrings.hold(shard, position);
+    }
+
+    @Override
+    public CompletableFuture<Optional<byte[]>> fetch(Tenant tenant, PastString wanted) {
+        return pastStrings.fetch(tenant, wanted);
     }
 
     /** Returns whether a replica has writes after a position, or will get them. */
@@ -156,7 +152,7 @@ public final class ShardLogs {
         }
         return !isFrozen(hosted)
                 && (hosted.isServing()
-                        || (position != ShardFeed.NOW && replica.store().revision() > position && hosted.hasUsers()));
+                        || (position != LogFeed.NOW && replica.store().revision() > position && hosted.hasUsers()));
     }
 
     /**
@@ -172,29 +168,18 @@ public final class ShardLogs {
         return shards.map().catalogue().isGone(shard);
     }
 
-    /** Returns the judge of one reader's silences, with the limit that it has at the default election timeout. */
-    Silence silence(Duration usual) {
-        return new Silence(usual, host == null ? 0 : host.electionMillis());
-    }
-
     /**
-     * Returns whether a split, merge or move may keep a shard from answering now. The source of a merge may stay frozen
-     * after its job. A node that has lost the root's leader does not know the jobs, and may be cut off.
+     * The source of a merge may stay frozen after its job. A node that has lost the root's leader does not know the
+     * jobs, and may be cut off.
      */
-    boolean isHeldByJob(int shard) {
-        ShardReplica root = host == null ? null : host.replica(Descriptor.ROOT);
+    @Override
+    public boolean isHeldByJob(int shard) {
+        ShardReplica root = shards.isSharded() ? shards.host().replica(Descriptor.ROOT) : null;
         if (root == null || !root.isServing()) {
             return false;
         }
         Catalogue catalogue = shards.map().catalogue();
         return catalogue.isRetired(shard) || catalogue.jobs().stream().anyMatch(job -> job.mayHold(shard));
-    }
-
-    /** Removes the entries of gone shards from a concurrent map, from now on. */
-    void forgetGoneIn(Map<Integer, ?> byShard) {
-        if (host != null) {
-            shards.onChange(() -> byShard.keySet().removeIf(this::isGone));
-        }
     }
 
     /** Returns the lineage with all splits that are visible in a replica. May wait for the disk. */
@@ -210,8 +195,8 @@ public final class ShardLogs {
         return known;
     }
 
-    /** Returns the shards that have keys of a range, as far as this node knows. */
-    public List<Descriptor> shardsIn(KeyRange keys) {
+    @Override
+    public List<Descriptor> rangesIn(KeyRange keys) {
         ShardMap map = shards.map();
         return map.isSharded()
                 ? map.shardsIn(keys).stream().map(ShardMap.Shard::descriptor).toList()
@@ -222,18 +207,18 @@ public final class ShardLogs {
         shards.learn(descriptor);
     }
 
-    /** Returns a revision that no write exceeds which a client has read on this node. */
-    public long answered() {
-        try {
-            return isSharded()
-                    ? shards.router().answered()
-                    : served.replica().store().revision();
-        } catch (StoreException e) { // The store is being replaced.
-            return Long.MAX_VALUE;
-        }
+    /** No revision holds for all shards. */
+    @Override
+    public long applied() {
+        return 0;
     }
 
-    /** Lets the later writes of this node's clients exceed a revision that one of them gets. */
+    @Override
+    public long answered() {
+        return shards.router().answered();
+    }
+
+    @Override
     public void answered(long revision) {
         shards.router().answered(revision);
     }
@@ -272,7 +257,7 @@ public final class ShardLogs {
 
     /** The wait for a larger amount might never end. Only a node with higher limits than this one can cause that. */
     private long atMostSure(long bytes) {
-        return Math.min(bytes, allocator.sureBytes(Purpose.WORK));
+        return Math.min(bytes, node.allocator().sureBytes(Purpose.WORK));
     }
 
     /**
@@ -311,7 +296,7 @@ public final class ShardLogs {
     /** Runs a read that may wait for the disk. It passes its result on, or throws. */
     public <T> CompletableFuture<T> onPool(Tenant tenant, Consumer<Consumer<T>> read) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        boolean begun = pool.begin(tenant, () -> {
+        boolean begun = node.pool().begin(tenant, () -> {
             try {
                 read.accept(result::complete);
             } catch (RuntimeException | Error e) { // Such as a lack of memory. The call must end all the same.
@@ -326,45 +311,21 @@ public final class ShardLogs {
         return isGone(shard) ? create.apply(shard) : revisions.computeIfAbsent(shard, create);
     }
 
-    /** Asks for a raise of a shard to a revision. The caller repeats that until it has seen the revision. */
+    @Override
     public void raise(int shard, long revision) {
         revisions(shard).raise(revision, false);
     }
 
-    /**
-     * Finds the shards with keys of some ranges, and for each a revision that has all writes which were answered before
-     * this call. A spanning write may be only prepared there.
-     *
-     * @param then receives the shards, or none and the failure; on any thread
-     */
+    @Override
+    public List<KeyRange> toFollow(Supplier<List<KeyRange>> keys) {
+        return keys.get();
+    }
+
+    @Override
     public void confirm(
             List<KeyRange> keys, long deadlineNanos, BiConsumer<List<Confirmed>, @Nullable ServiceException> then) {
-        if (isSharded()) {
-            confirmInShards(keys, deadlineNanos, then);
-            return;
-        }
-        Replica root = served.replica();
-        root.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
-            long revision = root.store().revision();
-            if (isSharded()) {
-                confirmInShards(keys, deadlineNanos, then);
-            } else if (failure == null) {
-                then.accept(List.of(new Confirmed(revision, Descriptor.UNSHARDED)), null);
-            } else {
-                then.accept(List.of(), ServiceException.of(failure));
-            }
-        });
-    }
-
-    /** Returns the ranges by which a reader follows some keys. One log needs no list of them. */
-    List<KeyRange> toFollow(Supplier<List<KeyRange>> keys) {
-        return isSharded() ? keys.get() : List.of(KeyRange.all());
-    }
-
-    private void confirmInShards(
-            List<KeyRange> keys, long deadlineNanos, BiConsumer<List<Confirmed>, @Nullable ServiceException> then) {
         Map<Integer, Descriptor> asked = new TreeMap<>();
-        keys.forEach(range -> shardsIn(range).forEach(shard -> asked.put(shard.id(), shard)));
+        keys.forEach(range -> rangesIn(range).forEach(shard -> asked.put(shard.id(), shard)));
         Map<Integer, CompletableFuture<@Nullable Confirmed>> rounds = new TreeMap<>();
         asked.keySet().forEach(shard -> rounds.put(shard, revisions(shard).confirm(deadlineNanos)));
         sweepSoon();
@@ -374,10 +335,10 @@ public final class ShardLogs {
                     for (Descriptor shard : asked.values()) {
                         Confirmed now =
                                 Objects.requireNonNull(rounds.get(shard.id())).join();
-                        if (now != null && now.shard.version() <= shard.version()) {
+                        if (now != null && now.range().version() <= shard.version()) {
                             found.add(now);
                         } else if (nanos() - deadlineNanos < 0) { // The shard has changed, or is gone.
-                            Optional.ofNullable(now).map(Confirmed::shard).ifPresent(this::learn);
+                            Optional.ofNullable(now).map(Confirmed::range).ifPresent(this::learn);
                         } else {
                             then.accept(List.of(), unavailable(shard));
                             return;

@@ -1,4 +1,4 @@
-package dev.varve.service.feeds;
+package dev.varve.service.shardfeeds;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
@@ -15,7 +15,7 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
-import dev.varve.service.feeds.ShardLogs.Confirmed;
+import dev.varve.service.feeds.RangeLogs.Confirmed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -37,7 +37,7 @@ final class ShardRevisions {
             MessageIds.FEED_REVISION,
             Codec.ofFields(BodyWriter::i64, BodyReader::i64),
             Codec.ofFields(
-                    (out, now) -> out.i64(now.revision()).longBytes(now.shard().encode()),
+                    (out, now) -> out.i64(now.revision()).longBytes(now.range().encode()),
                     in -> new Confirmed(in.i64(), Descriptor.decode(in.longBytes()))));
 
     /** Stands for a revision in a question that asks for a ReadIndex round. */

@@ -18,31 +18,25 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The feeds of one reader. No key belongs to two of them. One thread at a time uses them. */
-public final class ShardFeeds implements AutoCloseable {
+public final class LogFeeds implements AutoCloseable {
 
-    private static final Comparator<ShardFeed> BY_KEYS =
+    private static final Comparator<LogFeed> BY_KEYS =
             Comparator.comparing(feed -> Descriptor.start(feed.keys()), Arrays::compareUnsigned);
-
-    /** The pages of all feeds have about this size together. */
-    private static final int PAGES_BYTES = 1 << 20;
-
-    private static final int PAGE_BYTES_MIN = 16 << 10;
-    private static final int PAGE_BYTES_MAX = 256 << 10;
 
     /** After this time the interest forgets the keys of clients that have left. */
     private static final long INTEREST_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    final ShardLogs logs;
-    final Tenant tenant;
-    final Runnable wake;
+    public final NodeLogs logs;
+    public final Tenant tenant;
+    public final Runnable wake;
     private final Interest.Kind kind;
     private final Supplier<Stream<KeyRange>> wanted;
 
     /** The feeds whose interest these share; null if they have their own. */
-    private @Nullable ShardFeeds origin;
+    private @Nullable LogFeeds origin;
 
     /** In the order of their keys. The list is replaced, and never changed. */
-    private List<ShardFeed> all = List.of();
+    private List<LogFeed> all = List.of();
 
     /** Null until another node is asked. */
     private @Nullable Interest interest;
@@ -56,8 +50,8 @@ public final class ShardFeeds implements AutoCloseable {
      * @param wanted returns what the reader needs. The start of each range must be a prefix of all its keys
      * @param wake notifies the reader, on any thread, that a feed may have more. It must be quick
      */
-    public ShardFeeds(
-            ShardLogs logs, Tenant tenant, Interest.Kind kind, Supplier<Stream<KeyRange>> wanted, Runnable wake) {
+    public LogFeeds(
+            NodeLogs logs, Tenant tenant, Interest.Kind kind, Supplier<Stream<KeyRange>> wanted, Runnable wake) {
         this.logs = logs;
         this.tenant = tenant;
         this.kind = kind;
@@ -66,19 +60,19 @@ public final class ShardFeeds implements AutoCloseable {
     }
 
     /** Returns an empty set for the same thread that wants the same changes. */
-    public ShardFeeds sibling(Tenant charged) {
-        ShardFeeds sibling = new ShardFeeds(logs, charged, kind, wanted, wake);
+    public LogFeeds sibling(Tenant charged) {
+        LogFeeds sibling = new LogFeeds(logs, charged, kind, wanted, wake);
         sibling.origin = this;
         return sibling;
     }
 
     /** Returns the feeds in the order of their keys. The list does not follow later changes. */
-    public List<ShardFeed> all() {
+    public List<LogFeed> all() {
         return all;
     }
 
     /** Returns the feeds that have keys of a range. */
-    public List<ShardFeed> overlapping(KeyRange keys) {
+    public List<LogFeed> overlapping(KeyRange keys) {
         int first = indexOf(Descriptor.start(keys));
         int end = first;
         while (end < all.size() && all.get(end).keys().overlaps(keys)) {
@@ -88,7 +82,7 @@ public final class ShardFeeds implements AutoCloseable {
     }
 
     /** Returns the feed that has a key, or null. */
-    public @Nullable ShardFeed with(byte[] key) {
+    public @Nullable LogFeed with(byte[] key) {
         int index = indexOf(key);
         return index < all.size() && all.get(index).keys().contains(key) ? all.get(index) : null;
     }
@@ -110,9 +104,9 @@ public final class ShardFeeds implements AutoCloseable {
 
     /** Returns a revision that the commit revisions of all further changes of these keys exceed. */
     public long settled(KeyRange keys) {
-        List<ShardFeed> feeds = overlapping(keys);
+        List<LogFeed> feeds = overlapping(keys);
         long settled = feeds.isEmpty() ? 0 : Long.MAX_VALUE;
-        for (ShardFeed feed : feeds) {
+        for (LogFeed feed : feeds) {
             settled = Math.min(settled, feed.settled());
         }
         return settled;
@@ -120,52 +114,48 @@ public final class ShardFeeds implements AutoCloseable {
 
     // ---- Adding feeds ----
 
-    /** Adds a feed that begins after a revision, or {@linkplain ShardFeed#NOW now}. It finds the shard of its keys. */
-    public void add(int shard, KeyRange keys, long position) {
-        add(new ShardFeed(this, shard, keys, position, 0, 0));
+    /** Adds a feed that begins after a revision, or {@linkplain LogFeed#NOW now}. It finds the log of its keys. */
+    public void add(int range, KeyRange keys, long position) {
+        add(logs.ranges().open(this, range, keys, position, 0, 0));
     }
 
     /**
      * Adds feeds at the place of another one, for those of its keys that have none. During a visit, that is the place
      * before the record.
      */
-    public void addAt(ShardFeed other) {
+    public void addAt(LogFeed other) {
         for (KeyRange gap : gapsIn(other.keys())) {
-            add(new ShardFeed(this, other.shard(), gap, other.position(), other.part(), other.settled()));
+            add(logs.ranges().open(this, other.range(), gap, other.position(), other.part(), other.settled()));
         }
     }
 
-    void add(ShardFeed feed) {
-        List<ShardFeed> more = new ArrayList<>(all);
+    public void add(LogFeed feed) {
+        List<LogFeed> more = new ArrayList<>(all);
         more.add(feed);
         more.sort(BY_KEYS);
         all = more;
     }
 
-    void remove(ShardFeed feed) {
-        List<ShardFeed> fewer = new ArrayList<>(all);
+    void remove(LogFeed feed) {
+        List<LogFeed> fewer = new ArrayList<>(all);
         fewer.remove(feed);
         all = fewer;
     }
 
     /** Adds feeds for just the keys of a range, none of which has a feed. */
     public void addRange(KeyRange keys, long position) {
-        if (!logs.isSharded()) {
-            add(Descriptor.ROOT, keys, position);
-            return;
-        }
-        logs.shardsIn(keys).forEach(shard -> add(shard.id(), shard.clip(keys), position));
+        logs.ranges().rangesIn(keys).forEach(range -> add(range.id(), range.clip(keys), position));
     }
 
-    /** Adds feeds for all shards that have keys of a range, as far as these have none. */
-    void addShards(KeyRange keys, long position) {
-        List<ShardFeed> present = overlapping(keys);
+    /** Adds feeds for all ranges that have some of these keys, as far as these have none. */
+    void addWhole(KeyRange keys, long position) {
+        List<LogFeed> present = overlapping(keys);
         if (present.size() == 1
                 && Descriptor.intersection(keys, present.getFirst().keys()).equals(keys)) {
             return;
         }
-        for (Descriptor shard : logs.shardsIn(keys)) {
-            gapsIn(shard.range()).stream().filter(keys::overlaps).forEach(gap -> add(shard.id(), gap, position));
+        for (Descriptor range : logs.ranges().rangesIn(keys)) {
+            gapsIn(range.range()).stream().filter(keys::overlaps).forEach(gap -> add(range.id(), gap, position));
         }
     }
 
@@ -173,7 +163,7 @@ public final class ShardFeeds implements AutoCloseable {
     private List<KeyRange> gapsIn(KeyRange range) {
         List<KeyRange> gaps = new ArrayList<>(1);
         byte[] start = Descriptor.start(range);
-        for (ShardFeed feed : overlapping(range)) {
+        for (LogFeed feed : overlapping(range)) {
             gaps.add(Descriptor.intersection(range, new KeyRange(start, Descriptor.start(feed.keys()))));
             start = feed.keys().end();
         }
@@ -185,11 +175,11 @@ public final class ShardFeeds implements AutoCloseable {
     }
 
     /** Replaces neighbours at the same place of one log by one feed. After a merge that log is then read only once. */
-    void joinNeighbours() {
+    public void joinNeighbours() {
         for (int i = all.size() - 2; i >= 0; i--) {
-            ShardFeed joined = all.get(i).joinedWith(all.get(i + 1));
+            LogFeed joined = all.get(i).joinedWith(all.get(i + 1));
             if (joined != null) {
-                all.subList(i, i + 2).forEach(ShardFeed::close);
+                all.subList(i, i + 2).forEach(LogFeed::close);
                 add(joined);
                 wake.run();
             }
@@ -198,11 +188,11 @@ public final class ShardFeeds implements AutoCloseable {
 
     /** Closes the feeds that have nothing which the reader needs. */
     void keepWanted() {
-        Set<ShardFeed> unneeded = new HashSet<>(all);
+        Set<LogFeed> unneeded = new HashSet<>(all);
         for (Iterator<KeyRange> each = wanted.get().iterator(); !unneeded.isEmpty() && each.hasNext(); ) {
             overlapping(each.next()).forEach(unneeded::remove);
         }
-        unneeded.forEach(ShardFeed::close);
+        unneeded.forEach(LogFeed::close);
     }
 
     // ---- What other nodes send ----
@@ -212,7 +202,8 @@ public final class ShardFeeds implements AutoCloseable {
         interest = interest == null ? null : interest.with(Descriptor.start(keys));
     }
 
-    Interest interest() {
+    /** Returns what another node should send. */
+    public Interest interest() {
         if (origin != null) {
             return origin.interest();
         }
@@ -228,23 +219,19 @@ public final class ShardFeeds implements AutoCloseable {
         return known;
     }
 
-    int pageBytes() {
-        return Math.clamp(PAGES_BYTES / Math.max(1, all.size()), PAGE_BYTES_MIN, PAGE_BYTES_MAX);
-    }
-
     // ---- Waiting ----
 
     /**
      * Makes sure that the reader is woken when a feed has more. It may join feeds, except those of a {@link #sibling}.
-     * Does nothing in a cluster without shards.
+     * Does nothing if the reader {@link #needsAwait}.
      */
     public void fetch() {
         fetch(feed -> true);
     }
 
     /** Like {@link #fetch()}, for some of the feeds. */
-    public void fetch(Predicate<ShardFeed> which) {
-        if (!logs.isSharded()) {
+    public void fetch(Predicate<LogFeed> which) {
+        if (needsAwait()) {
             return;
         }
         if (interest != null && logs.nanos() - interestNanos > INTEREST_NANOS) {
@@ -253,30 +240,30 @@ public final class ShardFeeds implements AutoCloseable {
         if (origin == null) { // A sibling follows other feeds, and must not get keys of two of them.
             joinNeighbours();
         }
-        all.stream().filter(which).forEach(ShardFeed::fetch);
+        all.stream().filter(which).forEach(LogFeed::fetch);
     }
 
     /** Returns whether nothing wakes the reader, so that it must call {@link #await}. */
     public boolean needsAwait() {
-        return !all.isEmpty() && !logs.isSharded();
+        return all.size() == 1 && all.getFirst() instanceof RootFeed;
     }
 
     /**
-     * Waits for a write of a store without shards. It returns early if the thread is unparked.
+     * Waits for a write of the root. It returns early if the thread is unparked.
      *
      * @return false if there is none
      */
     boolean await(Duration timeout) throws InterruptedException {
-        return all.getFirst().await(timeout);
+        return ((RootFeed) all.getFirst()).await(timeout);
     }
 
     /** Releases the memory of the last records until the next call. */
     public void pause() {
-        all.forEach(ShardFeed::pause);
+        all.forEach(LogFeed::pause);
     }
 
     @Override
     public void close() {
-        all.forEach(ShardFeed::close);
+        all.forEach(LogFeed::close);
     }
 }

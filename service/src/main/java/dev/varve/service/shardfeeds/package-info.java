@@ -1,0 +1,22 @@
+/**
+ * The logs of many shards, as {@link dev.varve.service.feeds.RangeLogs}: "Following the logs" in {@code
+ * docs/architecture-shards.md}.
+ *
+ * <p>Read in this order:
+ *
+ * <ol>
+ *   <li>{@code ShardFeed} reads one range of keys from the log of one shard. It takes its records from a {@code
+ *       LogReader}. {@code LocalLog} reads a replica on this node, and {@code LogPage} what another node has read.
+ *   <li>{@code Lineage} says which shard has the keys of a feed at each revision.
+ *   <li>{@link dev.varve.service.shardfeeds.ShardLogs} has what all readers of a node share. That includes the {@code
+ *       ShardRevisions} of each shard: its ReadIndex rounds, its raises, and the wait for its next write.
+ *   <li>{@code WatchStart} finds the position at which a watch begins, unless it is among the {@code LostPositions}.
+ *   <li>{@link dev.varve.service.shardfeeds.FeedRpc} declares a message that any replica answers, or declines with a
+ *       {@link dev.varve.service.shardfeeds.Refusal}. {@code PageCall} fetches a page with one, and {@code PastStrings}
+ *       a chunked string.
+ * </ol>
+ */
+@NullMarked
+package dev.varve.service.shardfeeds;
+
+import org.jspecify.annotations.NullMarked;
