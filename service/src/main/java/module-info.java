@@ -17,6 +17,7 @@ module dev.varve.service {
     exports dev.varve.service.feeds;
     exports dev.varve.service.insight;
     exports dev.varve.service.journal;
+    exports dev.varve.service.keys;
     exports dev.varve.service.quotas;
     exports dev.varve.service.routing;
     exports dev.varve.service.shardfeeds;

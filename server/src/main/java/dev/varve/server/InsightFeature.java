@@ -13,7 +13,7 @@ import dev.varve.server.net.NetworkContext;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.insight.SpaceCounter;
-import dev.varve.service.routing.ShardedSpace;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.io.OwnedThread;
 import java.util.ArrayList;
 import java.util.List;
@@ -112,12 +112,10 @@ public final class InsightFeature implements Feature {
         history.start(
                 new VitalsReader(served, network::now, node::totals, gauges),
                 node.environment().wallClock());
+        KeyValueService keys = node.services().keys();
+        keys.root().countSpaceBy(new SpaceCounter(served, new ReadPool(counts, WAITING_MAX))::count);
         Insight.Sources sources = new Insight.Sources(
-                history,
-                network.traffic().slow()::report,
-                network.traffic().busiest()::report,
-                new ShardedSpace(node.reads(), new SpaceCounter(served, new ReadPool(counts, WAITING_MAX))::count)
-                        ::count);
+                history, network.traffic().slow()::report, network.traffic().busiest()::report, keys::space);
         ReadPool bounded = new ReadPool(reports, WAITING_MAX);
         Executor work = task -> {
             if (!bounded.begin(task)) {

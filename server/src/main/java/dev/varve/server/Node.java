@@ -22,8 +22,7 @@ import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.journal.Journal;
-import dev.varve.service.routing.KeyValueService;
-import dev.varve.service.routing.ShardReads;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.watch.Watches;
 import dev.varve.storage.io.Environment;
 import io.netty.handler.ssl.SslContext;
@@ -62,7 +61,7 @@ public final class Node {
     /** Null until the store is open. */
     private volatile @Nullable OpenStore open;
 
-    private record OpenStore(ServedStore served, ShardReads reads, NodeLogs logs, Services services) {}
+    private record OpenStore(ServedStore served, NodeLogs logs, Services services) {}
 
     /**
      * Binds the ports, before there is a store.
@@ -158,11 +157,7 @@ public final class Node {
         NodeLogs logs = new NodeLogs(served, pool, environment.allocator());
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         ClusterAdmin admin = new ClusterAdmin(served, audit);
-        DataTypes types = DataTypes.of(features);
-        ShardReads reads = new ShardReads(
-                served, pool, options.readThreads(), loops.network().memory().large(), types.collections());
-        reads.answerOthers(types, audit);
-        KeyValueService keys = new KeyValueService(reads);
+        KeyValueService keys = new KeyValueService(served, pool, types().collections());
         Watches watches = new Watches(logs, keys);
         Services present = new Services(
                 keys,
@@ -173,7 +168,7 @@ public final class Node {
                 audit,
                 new MetricsPage(served, admin, syncs, environment.allocator(), loops.metrics(), gauges(watches, more)),
                 new AtomicLong());
-        open = new OpenStore(served, reads, logs, present);
+        open = new OpenStore(served, logs, present);
         features.forEach(feature -> feature.start(this));
         journal.start(served, admin.questions());
         boolean closed = options.closedWithoutUsers();
@@ -241,9 +236,9 @@ public final class Node {
         return open().served();
     }
 
-    /** The access of reads to the replicas. The store must be open. */
-    public ShardReads reads() {
-        return open().reads();
+    /** The data types that the features add. */
+    public DataTypes types() {
+        return DataTypes.of(features);
     }
 
     /** The access of watches and other readers of changes to the logs. The store must be open. */

@@ -31,7 +31,7 @@ public final class QuotaFeature implements Feature {
                 node.served(),
                 node.options().cluster() == null ? null : questions,
                 node.environment(),
-                node.reads()::noteIn,
+                node.services().keys().root()::noteIn,
                 services.evictedKeys());
         QuotaAdmin quotas = new QuotaAdmin(node.served(), services.audit(), keeper);
         admin = quotas;

@@ -20,7 +20,7 @@ import dev.varve.service.admin.KeyEventsAdmin;
 import dev.varve.service.admin.LibraryAdmin;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.admin.ScriptExchange;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.waits.ClusterAudience;
 import dev.varve.service.waits.WaitingMemory;
 import dev.varve.service.waits.Waits;
@@ -130,7 +130,7 @@ public final class RedisFeature implements Feature {
         LibraryAdmin libraries = new LibraryAdmin(served, audit);
         scripts.node().setAudience(ClusterAudience.of(waits.channels(), served, questions, node.pool()));
         scripts.node().setCursors(new NodeCursors(served));
-        scripts.node().setStretches(node.reads().spreads()::draw);
+        scripts.node().setStretches(node.services().keys()::drawStretch);
         scripts.functions().setLibraries(libraries::known);
         ScriptKill.answer(questions, scripts);
         ScriptExchange exchange = ScriptExchange.of(

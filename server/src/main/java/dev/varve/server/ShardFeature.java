@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.service.shardfeeds.ShardLogs;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.findings.ShardFindings;
 import dev.varve.server.http.Endpoint;
@@ -10,6 +9,8 @@ import dev.varve.server.net.Services;
 import dev.varve.server.traffic.ShardLoad;
 import dev.varve.server.traffic.Traffic;
 import dev.varve.service.admin.ShardControl;
+import dev.varve.service.routing.ShardedRanges;
+import dev.varve.service.shardfeeds.ShardLogs;
 import dev.varve.sharding.Shards;
 import java.util.List;
 import java.util.Objects;
@@ -47,6 +48,12 @@ public final class ShardFeature implements Feature {
         traffic.explainBy(keys -> !shards.isSharded() || keys.isEmpty()
                 ? served.replica()
                 : shards.host().replica(shards.map().shardWith(keys.getFirst()).id()));
+        ShardedRanges.install(
+                services.keys().root(),
+                node.options().readThreads(),
+                node.loops().network().memory().large(),
+                node.types(),
+                services.audit());
         ShardLogs.install(node.logs());
         ShardControl started = new ShardControl(shards, services.audit());
         control = started;

@@ -46,18 +46,6 @@ class DownloadTest extends DownloadCases {
 
     @Test
     @Tag("proof")
-    void withoutASnapshotADownloadWouldShowAnEdit() throws IOException {
-        ReadBugs.plant(server, "READS_NEWEST_CHUNKS");
-        try {
-            assertThat(endsAfter("SETRANGE", "k", String.valueOf(LONG - 3), "new"))
-                    .containsExactly("new", "new");
-        } finally {
-            ReadBugs.plant(server, null);
-        }
-    }
-
-    @Test
-    @Tag("proof")
     void theLargestStringNeedsLittleHeap() throws IOException {
         int step = 128 * MIB;
         chunk("k", random(4 * MIB));

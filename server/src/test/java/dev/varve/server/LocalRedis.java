@@ -23,7 +23,7 @@ import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.KeyCacheStats;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;

@@ -1,11 +1,11 @@
 package dev.varve.server;
 
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import java.lang.reflect.Field;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Reaches the reads of a running server, to plant bugs in them. */
+/** Reaches the reads of a running node of a cluster, to plant bugs in them. */
 final class ReadBugs {
 
     private ReadBugs() {}
@@ -13,7 +13,7 @@ final class ReadBugs {
     /** Switches a {@code ShardReads.PlantedBug} on; null for none. */
     static void plant(VarveServer server, @Nullable String name) {
         try {
-            Object reads = read(service(server), "reads");
+            Object reads = read(read(read(service(server).root().handover, "successor"), "object"), "reads");
             Field bug = field(reads, "bug");
             bug.set(
                     reads,

@@ -118,10 +118,15 @@ public final class AccessControl {
 
     /** Returns the user of a name, or null. It checks no secret, so the result must not grant anything. */
     public @Nullable User user(String name) {
+        return user(table(), name);
+    }
+
+    /** Like {@link #user(String)}, in a table of users. */
+    public static @Nullable User user(UserTable table, String name) {
         return switch (name) {
             case User.ADMIN_SECRET -> ADMINISTRATOR;
-            case User.ANONYMOUS -> table().anonymous();
-            default -> table().get(name);
+            case User.ANONYMOUS -> table.anonymous();
+            default -> table.get(name);
         };
     }
 

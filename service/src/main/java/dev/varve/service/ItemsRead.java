@@ -81,7 +81,7 @@ public final class ItemsRead extends StagedRead {
             reading.requireSettled(key, true);
         }
         page = found;
-        revision = reading.isInShard() ? reading.revision(key, stored.revision()) : snapshot.revision();
+        revision = reading.revision(key, stored.revision());
     }
 
     @Override

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 /** Receives keys without their values, on threads that may wait for the disk, one thread at a time. */
 public interface KeysReader extends ReadRequest {
 
-    /** Returns the ranges of the keys, in order. Called once, when the state of the store is new enough. */
+    /** Returns the ranges of the keys, in order. Called when the state of the store is new enough. */
     List<KeyRange> ranges();
 
     /**

@@ -30,7 +30,7 @@ public final class OperationsRead extends StagedRead {
     private @Nullable ReadMemory memory;
 
     /** Null as long as one replica can answer. */
-    private ReadRouter.@Nullable Spanning spanning;
+    private SpanningKeys.@Nullable Steps spanning;
 
     /** Whether the index has told how much memory the named values need. */
     private boolean isMeasured;
@@ -132,7 +132,7 @@ public final class OperationsRead extends StagedRead {
 
     /** Reads the keys in their shards. {@code met} is the key at which an attempt has stopped, or null. */
     public void beginAcrossShards(boolean needsLocks, byte @Nullable [] met) {
-        spanning = reading.router().span(reading, operations, requireRights(), needsLocks, met);
+        spanning = reading.span(operations, requireRights(), needsLocks, met);
         isMeasured = false;
         diskStage();
     }
@@ -145,13 +145,9 @@ public final class OperationsRead extends StagedRead {
         if (first != null) {
             reading.requireOwn(first);
         }
-        if (first != null
-                && reading.awaitedKey() == null
-                && reading.meetsPrepared(first)
-                && keys.stream().allMatch(key -> Arrays.equals(key, first))) {
+        if (first != null && reading.mayAwait(first) && keys.stream().allMatch(key -> Arrays.equals(key, first))) {
             super.afterLockedKey(first);
         } else {
-            reading.router().shards().learn(reading.descriptor());
             beginAcrossShards(true, met);
         }
     }

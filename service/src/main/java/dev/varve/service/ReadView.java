@@ -277,7 +277,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     }
 
     private @Nullable Stored checked(byte[] key, @Nullable Stored found) {
-        if (spanning == null && reading.checksKeys() && !mayShow(key)) {
+        if (spanning == null && !reading.mayShow(key)) {
             throw ReadStop.atKey(key);
         } else if (found != null && found.isCold()) {
             throw new ReadStop(isFixed ? Need.THREAD : Need.DISK);
@@ -285,13 +285,6 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             requireTime(found.deadlineMicros());
         }
         return found;
-    }
-
-    /** Returns whether a key that was just read is the shard's own, and no spanning write may have changed it. */
-    private boolean mayShow(byte[] key) {
-        byte[] awaited = reading.hasTime() ? null : reading.awaitedKey();
-        return reading.descriptor().has(key)
-                && (awaited == null ? !reading.meetsPrepared(key) : Arrays.equals(key, awaited));
     }
 
     private void requireTime(long deadlineMicros) {
@@ -419,9 +412,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     /** Returns whether the visitor wants to go on. */
     private boolean scan(KeyRange range, KeyVisitor visitor) {
         try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false).pausing()) {
-            if (spanning == null
-                    && reading.checksKeys()
-                    && (!reading.descriptor().has(range) || reading.meetsPrepared(range))) {
+            if (spanning == null && !reading.mayShow(range)) {
                 throw new ReadStop(Need.SHARDS);
             }
             while (StoredRows.next(cursor, this)) {

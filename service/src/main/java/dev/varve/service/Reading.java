@@ -1,17 +1,13 @@
 package dev.varve.service;
 
-import static java.util.Objects.requireNonNull;
-
 import dev.varve.commands.Consistency;
 import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.RecentWrites;
-import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ShardReplica;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
@@ -20,8 +16,6 @@ import dev.varve.storage.memory.Allocator;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -29,20 +23,14 @@ import org.jspecify.annotations.Nullable;
  * One read of a client: its store and its terms, and the steps by which it waits for a state that is new enough. If
  * another store replaces this one meanwhile, the read fails, since this one is closed then. One thread at a time.
  *
- * <p>In a cluster a split may take the keys away at any time. So a read {@linkplain #mark marks} the state, reads, and
- * only <em>then</em> checks the descriptor, the prepared keys and the users. It stands for its request, so that
- * {@code RoutedReading} can ask another replica after such a failure.
+ * <p>A replica may lose keys at any time, or have writes of them that are only prepared. So a read {@linkplain #mark
+ * marks} the state, reads, and only <em>then</em> checks its keys. A subclass supplies these checks. The read stands
+ * for its request, so that the subclass can ask another replica after such a failure.
  */
 public class Reading implements ReadRequest {
 
-    /** A replica of a shard that is not current after so long has lost its leader. Another one may have it. */
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-    /** The home of a prepared row that stays for longer has no leader. */
-    private static final long PREPARED_MILLIS_MAX = 2000;
-
-    /** Only shards have such revisions, which are microseconds since 1970. */
-    private static final long SHARD_REVISION_MIN = 1L << 50;
+    /** The successors of a root have such revisions, which are microseconds since 1970. */
+    private static final long SPLIT_REVISION_MIN = 1L << 50;
 
     public final Caller caller;
     public final Replica replica;
@@ -51,23 +39,8 @@ public class Reading implements ReadRequest {
     public final ReadTerms terms;
     protected final ReadRequest request;
 
-    /** Null if the caller of the read checks the descriptor. */
-    private final @Nullable ReadRouter router;
-
-    /** Null on a single server. */
-    private final @Nullable ShardView view;
-
-    /** The replica, if it is that of a shard and not the root. */
-    protected final @Nullable ShardReplica shard;
-
     /** The revision that was visible at the last {@link #mark}. */
-    private long marked;
-
-    /** A revision up to which all writes of a key are visible, also if a prepared row has the key. */
-    private long settled;
-
-    /** The key whose prepared rows the read has waited for, or null. */
-    private byte @Nullable [] awaitedKey;
+    protected long marked;
 
     private long lag = -1;
 
@@ -76,36 +49,26 @@ public class Reading implements ReadRequest {
     private boolean triedAgain;
     private boolean renewedSnapshot;
 
-    /** Creates a read of a replica whose views check neither the descriptor nor the prepared keys. */
+    /** Creates a read that does not check its keys. */
     public Reading(Caller caller, Replica replica, ReadPool pool, ReadTerms terms, ReadRequest request) {
-        this(caller, replica, pool, terms, request, null);
-    }
-
-    protected Reading(
-            Caller caller,
-            Replica replica,
-            ReadPool pool,
-            ReadTerms terms,
-            ReadRequest request,
-            @Nullable ReadRouter router) {
-        ShardReplica group = replica instanceof ShardReplica member ? member : null;
         this.caller = caller;
         this.replica = replica;
         this.store = replica.store();
         this.pool = pool;
         this.terms = terms;
         this.request = request;
-        this.router = router;
-        this.view = group == null ? null : group.shardView();
-        this.shard = group == null || group.shard() == Descriptor.ROOT ? null : group;
     }
 
     /** Notes the read of a key, so that a quota evicts it later. */
     void noteRead(byte[] key) {
-        QuotaMeters quotas = router == null ? QuotaMeters.NONE : router.quotas();
+        QuotaMeters quotas = quotas();
         if (!quotas.isEmpty()) {
             quotas.noteRead(key, store.revision());
         }
+    }
+
+    protected QuotaMeters quotas() {
+        return QuotaMeters.NONE;
     }
 
     /** Goes on once the state of the store is as new as the terms demand. */
@@ -116,20 +79,25 @@ public class Reading implements ReadRequest {
             return;
         }
         terms.requireIncarnation(store.incarnation());
-        if (shard != null || least.revision() <= store.revision()) { // The revision may be that of another shard.
+        if (!mustAwait(least.revision())) {
             requireNotLost();
             whenConsistent(then);
-        } else if (view == null || least.revision() < SHARD_REVISION_MIN) {
+        } else if (least.revision() < SPLIT_REVISION_MIN) {
             whenReached(least, then);
-        } else { // This node may have yet to learn of the shards. Its root would reach their revisions only late.
+        } else { // This node may have yet to learn of a split. Its root would reach such revisions only late.
             await(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, terms.deadlineNanos(), done), () -> {
-                if (descriptor().isSharded()) {
+                if (descriptor().range().isEmpty()) {
                     then.run();
                 } else {
                     whenReached(least, then);
                 }
             });
         }
+    }
+
+    /** Returns whether the store has yet to reach the least revision of the terms. */
+    protected boolean mustAwait(long revision) {
+        return revision > store.revision();
     }
 
     private void whenReached(RevisionToken least, Runnable then) {
@@ -143,8 +111,10 @@ public class Reading implements ReadRequest {
     /** Refuses a least revision whose write this store may have lost. */
     public void requireNotLost() {
         RevisionToken least = terms.least();
-        boolean hasKeys = shard != null || !hasShards(); // The gaps of a root contain revisions of its shards.
-        if (least != null && hasKeys && store.state().gaps().around(least.revision()) != null) {
+        // The gaps of a root without keys contain revisions of its successors.
+        if (least != null
+                && store.state().gaps().around(least.revision()) != null
+                && !descriptor().range().isEmpty()) {
             throw new ServiceException(
                     ServiceException.Kind.INVALID_ARGUMENT,
                     "the write of revision " + least.revision() + " may have been lost, as by a recovery; read again"
@@ -162,12 +132,8 @@ public class Reading implements ReadRequest {
     }
 
     /** Returns until when the read waits for this replica. */
-    private long patience() {
-        return shard == null || router == null ? terms.deadlineNanos() : patience(terms, nanos());
-    }
-
-    public static long patience(ReadTerms terms, long nowNanos) {
-        return nowNanos + Math.min(PATIENCE_NANOS, terms.deadlineNanos() - nowNanos);
+    protected long patience() {
+        return terms.deadlineNanos();
     }
 
     /** Returns whether a key with this deadline, 0 for none, may have expired; see {@link OverdueKeys}. */
@@ -278,65 +244,24 @@ public class Reading implements ReadRequest {
         return store.state().environment().allocator();
     }
 
-    // ---- Shards ----
-
-    /** Only a read that checks the descriptor has a router. */
-    ReadRouter router() {
-        return requireNonNull(router);
-    }
-
-    /** Returns the descriptor as of now, or that of all keys on a single server. */
-    public Descriptor descriptor() {
-        return view == null ? Descriptor.UNSHARDED : view.descriptor();
-    }
-
-    /** Only the replica of a shard has them. */
-    public RecentWrites recentWrites() {
-        return requireNonNull(requireNonNull(view).recentWrites());
-    }
-
-    /** Returns whether the store is that of a shard, or of a root that has given its keys to one. */
-    public boolean hasShards() {
-        return store.state().isSharded();
-    }
-
-    /** Returns whether a split or a prepared row can concern what this read shows. */
-    boolean checksKeys() {
-        return view != null && router != null;
-    }
-
-    boolean isInShard() {
-        return shard != null;
-    }
-
     public boolean isStale() {
         return terms.consistency() == Consistency.STALE;
     }
 
-    public long settledRevision() {
-        return store.state().settledRevision();
+    // ---- The checks of the keys ----
+
+    /** Returns the keys that the replica has now. */
+    public Descriptor descriptor() {
+        return replica.descriptor();
     }
 
     /** Notes the state before a read. */
     public void mark() {
-        if (shard != null) {
-            settled = Math.max(settled, settledRevision());
-        }
         marked = store.revision();
     }
 
-    /**
-     * Returns the revision for the answer, once the only key of a read {@linkplain #requireSettled is settled}. The
-     * read has seen all writes of the key up to that revision. A prepared row that it has passed commits above the
-     * key's own revision.
-     */
-    long revision(byte[] key, long keyRevision) {
-        boolean passedPrepared = shard != null && (isStale() || meetsPrepared(key));
-        return Math.max(keyRevision, passedPrepared ? settled : marked);
-    }
-
-    /** Ends the read if the shard does not have a key. It then goes to the shard that has it. */
-    void requireOwn(byte[] key) {
+    /** Ends the read if the replica does not have a key. It then goes to the one that has it. */
+    protected void requireOwn(byte[] key) {
         if (!descriptor().has(key)) {
             throw WrongShard.failure(descriptor());
         }
@@ -348,50 +273,6 @@ public class Reading implements ReadRequest {
         }
     }
 
-    /** Ends the read if this node lacks the users for what the shard shows by now. Otherwise it counts as answered. */
-    public void requireUsers() {
-        if (shard == null) {
-            return;
-        } else if (!shard.hasUsers()) {
-            throw usersChanged();
-        }
-        router().shards().router().answered(store.revision());
-    }
-
-    /** Like {@link #requireUsers()}, for a read that has used the rights of a caller. */
-    void requireUsers(Caller checked) {
-        requireUsers();
-        if (shard != null && !checked.isCurrent()) {
-            throw usersChanged();
-        }
-    }
-
-    private static StoreException usersChanged() {
-        return new StoreException(StoreException.Kind.NO_LEADER, "the users have changed during the read; try again");
-    }
-
-    private boolean minds() {
-        return shard != null && !isStale() && !router().ignoresPrepared();
-    }
-
-    /** Returns whether a prepared row may have had a key since the {@link #mark}. A stale read does not mind. */
-    public boolean meetsPrepared(byte[] key) {
-        return view != null && view.prepared().mayHave(key, marked) && minds();
-    }
-
-    public boolean meetsPrepared(KeyRange range) {
-        return view != null && view.prepared().mayHave(range, marked) && minds();
-    }
-
-    /**
-     * Returns the key whose prepared rows the read has waited for, or null. A later row is decided after the read
-     * began, so a read of this key <em>alone</em> may show the former value. But it must not take the key as expired,
-     * since a prepared key expires after its finish.
-     */
-    byte @Nullable [] awaitedKey() {
-        return awaitedKey;
-    }
-
     /**
      * Checks a key after it was read, if the read has no other key.
      *
@@ -399,83 +280,53 @@ public class Reading implements ReadRequest {
      * @throws ReadStop if the read must be repeated {@link #afterPrepared}
      */
     void requireSettled(byte[] key, boolean mayHaveExpired) {
-        if (!checksKeys()) {
-            return;
-        }
-        requireOwn(key);
-        if (shard == null) {
-            return;
-        }
-        requireUsers();
-        caller.current().require(Permission.READ, key);
-        if ((awaitedKey == null || mayHaveExpired) && meetsPrepared(key)) {
+        if (!isSettled(key, mayHaveExpired)) {
             throw ReadStop.atKey(key);
         }
     }
 
-    void afterPrepared(byte[] key, Runnable then) {
-        requireTime();
-        awaitedKey = key;
-        settled = store.revision(); // A row that the read does not wait for is prepared later.
-        afterPrepared(List.of(KeyRange.closed(key, key)), then);
+    /** Makes the check of {@link #requireSettled}. It throws if the replica cannot answer at all. */
+    protected boolean isSettled(byte[] key, boolean mayHaveExpired) {
+        return true;
     }
 
-    /** Goes on once the rows are finished that are prepared by now, and have a key of some ranges. */
-    public void afterPrepared(List<KeyRange> ranges, Runnable then) {
-        mark();
-        List<KeyRange> awaited = ranges.stream().filter(this::meetsPrepared).toList();
-        if (awaited.isEmpty()) {
-            then.run();
-        } else {
-            awaitPrepared(awaited, then);
-        }
+    /** Returns whether a key that an operation has just read is the replica's own, and has no prepared write. */
+    protected boolean mayShow(byte[] key) {
+        return true;
     }
 
-    /** The source of a merge can pass a revision whose writes lie in the merged shard. So it must finish first. */
-    protected void whenNotFrozen(Runnable then) {
-        if (view == null || view.prepared().frozen() == null) {
-            then.run();
-        } else {
-            awaitPrepared(List.of(KeyRange.all()), then);
-        }
+    protected boolean mayShow(KeyRange range) {
+        return true;
     }
 
-    private void awaitPrepared(List<KeyRange> awaited, Runnable then) {
-        request.waitsFor(ReadRequest.Wait.LOCK);
-        await(
-                done -> {
-                    AtomicBoolean ended = new AtomicBoolean();
-                    Runnable cancel = requireNonNull(view).prepared().await(awaited, () -> {
-                        if (!ended.getAndSet(true)) {
-                            done.accept(null);
-                        }
-                    });
-                    Runnable late = () -> {
-                        if (!ended.getAndSet(true)) {
-                            cancel.run();
-                            done.accept(stalled());
-                        }
-                    };
-                    router().shards().calls().later(late, PREPARED_MILLIS_MAX);
-                },
-                then);
+    /** Ends a read that has used the rights of a caller, if the replica shows writes that follow a change of them. */
+    protected void requireUsers(Caller checked) {}
+
+    /** Returns the revision for the answer to a read of one key. It has seen all writes of the key up to that. */
+    protected long revision(byte[] key, long keyRevision) {
+        return Math.max(keyRevision, marked);
     }
 
-    /** A replica that has lost its leader does not learn of the finish, but another one may. */
-    private StoreException stalled() {
-        return new StoreException(
-                requireNonNull(shard).isServing() ? StoreException.Kind.BLOCKED : StoreException.Kind.NO_LEADER,
-                "a key is locked by a write across shards whose outcome has been open for more than two seconds. Try"
-                        + " again when all its shards have a leader (`varve shards list`)");
+    /** Returns whether a read of this key alone may go on {@link #afterPrepared}. */
+    protected boolean mayAwait(byte[] key) {
+        return false;
     }
 
-    /** Goes on once this replica has applied a revision of its own shard. */
-    public void whenApplied(long revision, Runnable then) {
-        if (store.revision() >= revision) {
-            then.run();
-        } else {
-            await(done -> replica.awaitRevision(revision, patience(), done), then);
-        }
+    /** Goes on once the writes of a key are finished that are prepared by now. */
+    protected void afterPrepared(byte[] key, Runnable then) {
+        then.run();
+    }
+
+    /**
+     * Continues operations in the ranges of their keys. A root cannot, and fails so that its successor reads them.
+     *
+     * @param named the keys that the operations name
+     * @param needsLocks true to make no attempt without locks
+     * @param met the key at which an earlier attempt has stopped, or null
+     */
+    protected SpanningKeys.Steps span(
+            List<Operation> operations, List<byte[]> named, boolean needsLocks, byte @Nullable [] met) {
+        throw WrongShard.failure(descriptor());
     }
 
     // ---- As the request ----

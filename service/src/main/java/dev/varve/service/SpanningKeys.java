@@ -3,6 +3,7 @@ package dev.varve.service;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.ReadCosts;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredKeys;
@@ -11,6 +12,16 @@ import org.jspecify.annotations.Nullable;
 
 /** The keys of a spanning read: those of several shards, as of one moment. Not thread-safe. */
 public interface SpanningKeys extends StoredKeys {
+
+    /** Runs the steps of one such read. */
+    interface Steps {
+
+        /** Like {@link ReadPool#run}, for a step that ends in one turn. */
+        void run(ReadPool.Step step);
+
+        /** Returns the keys for the step that runs now. */
+        SpanningKeys keys();
+    }
 
     /**
      * Returns some ranges cut at the boundaries of the shards, so that {@link #keys} can walk each. If the read has not

@@ -2,7 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Write;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 
 /** The examples in the manual of this package. */
 final class ManualExamples {

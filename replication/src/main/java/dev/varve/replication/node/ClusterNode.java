@@ -296,6 +296,11 @@ public final class ClusterNode implements ServedStore {
     }
 
     @Override
+    public boolean isStandalone() {
+        return false;
+    }
+
+    @Override
     public int electionMillis() {
         return options.electionMillis();
     }

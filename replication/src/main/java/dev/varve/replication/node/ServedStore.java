@@ -51,6 +51,11 @@ public interface ServedStore extends AutoCloseable {
             long deadlineNanos,
             Consumer<@Nullable StoreException> callback);
 
+    /** Returns whether this is a single server, and no node of a cluster. */
+    default boolean isStandalone() {
+        return true;
+    }
+
     /** Returns the election timeout of this node; 0 on a single server. */
     default int electionMillis() {
         return 0;

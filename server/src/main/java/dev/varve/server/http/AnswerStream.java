@@ -1,7 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.service.ReadPool;
-import dev.varve.service.routing.Download;
+import dev.varve.service.keys.Download;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;

@@ -15,7 +15,7 @@ import dev.varve.server.net.RequestMemory;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.List;

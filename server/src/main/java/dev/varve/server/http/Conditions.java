@@ -4,7 +4,7 @@ import dev.varve.commands.Write;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
 import dev.varve.service.RevisionToken;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import io.netty.handler.codec.http.HttpHeaders;
 import java.util.Comparator;
 import java.util.Iterator;

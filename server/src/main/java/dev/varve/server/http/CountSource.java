@@ -1,7 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.service.ReadPool;
-import dev.varve.service.routing.RangeEntries;
+import dev.varve.service.keys.RangeEntries;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 

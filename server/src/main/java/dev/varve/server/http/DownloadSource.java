@@ -3,7 +3,7 @@ package dev.varve.server.http;
 import dev.varve.protocol.EntriesJson;
 import dev.varve.protocol.LongValue;
 import dev.varve.service.ReadPool;
-import dev.varve.service.routing.Download;
+import dev.varve.service.keys.Download;
 import java.nio.ByteBuffer;
 import java.util.function.Predicate;
 

@@ -7,7 +7,7 @@ import dev.varve.server.net.Refusals;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.uploads.Upload;
 import java.time.Duration;
 import java.util.List;

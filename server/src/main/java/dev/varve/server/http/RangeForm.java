@@ -3,7 +3,7 @@ package dev.varve.server.http;
 import dev.varve.protocol.EntriesJson;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.LongValue;
-import dev.varve.service.routing.RangeEntries;
+import dev.varve.service.keys.RangeEntries;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 

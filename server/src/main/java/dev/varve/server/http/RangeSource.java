@@ -1,8 +1,8 @@
 package dev.varve.server.http;
 
 import dev.varve.service.ReadPool;
-import dev.varve.service.routing.Download;
-import dev.varve.service.routing.RangeEntries;
+import dev.varve.service.keys.Download;
+import dev.varve.service.keys.RangeEntries;
 import dev.varve.storage.StoredCursor;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

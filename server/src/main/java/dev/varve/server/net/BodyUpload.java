@@ -3,7 +3,7 @@ package dev.varve.server.net;
 import dev.varve.protocol.Problem;
 import dev.varve.service.Caller;
 import dev.varve.service.WriteTerms;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.uploads.Upload;
 import dev.varve.service.uploads.UploadSizes;
 import io.netty.buffer.ByteBuf;

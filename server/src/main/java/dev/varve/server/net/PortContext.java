@@ -3,7 +3,7 @@ package dev.varve.server.net;
 import dev.varve.service.AccessControl;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 

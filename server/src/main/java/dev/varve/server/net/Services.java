@@ -5,7 +5,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.journal.Journal;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.watch.Watches;
 import java.util.concurrent.atomic.AtomicLong;
 

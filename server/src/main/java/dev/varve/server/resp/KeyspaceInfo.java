@@ -8,7 +8,7 @@ import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

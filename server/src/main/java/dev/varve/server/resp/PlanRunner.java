@@ -12,7 +12,7 @@ import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Caller;
 import dev.varve.service.Homes;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;

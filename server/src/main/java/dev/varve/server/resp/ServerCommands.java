@@ -9,7 +9,7 @@ import dev.varve.redis.ReplyWriter;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.waits.ShardCopies;
 import java.util.Collection;
 import java.util.concurrent.Executor;

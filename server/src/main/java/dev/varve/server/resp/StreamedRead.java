@@ -7,7 +7,7 @@ import dev.varve.redis.Slice;
 import dev.varve.server.net.TransferLease;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
-import dev.varve.service.routing.Download;
+import dev.varve.service.keys.Download;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;

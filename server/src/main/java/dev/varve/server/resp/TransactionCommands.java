@@ -15,7 +15,7 @@ import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -6,7 +6,7 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
-import dev.varve.service.routing.ShardedSpace;
+import dev.varve.service.keys.SpaceQuery;
 import dev.varve.storage.KeyRange;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -49,7 +49,7 @@ public final class SpaceCounter {
      *
      * @param range the part of the query's prefix that is counted
      */
-    public CompletableFuture<SpaceUsage> count(Replica replica, KeyRange range, ShardedSpace.Query query) {
+    public CompletableFuture<SpaceUsage> count(Replica replica, KeyRange range, SpaceQuery query) {
         SpaceTally tally = new SpaceTally(
                 new Folders(query.prefix(), query.separator()),
                 Math.clamp(query.childrenMax(), 1, CHILDREN_MAX),

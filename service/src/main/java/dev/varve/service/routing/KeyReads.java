@@ -9,14 +9,13 @@ import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
-import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.StoreException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
 /**
- * Takes a {@link KeyQuestion} to a replica. This node's replica answers within the call if it serves, and without
- * shards the root does. Otherwise the leader is asked, and if that fails, a task asks all replicas. One thread at a
+ * Takes a {@link KeyQuestion} to a replica. This node's replica answers within the call if it serves.
+ * Otherwise the leader is asked, and if that fails, a task asks all replicas. One thread at a
  * time.
  */
 final class KeyReads {
@@ -43,14 +42,8 @@ final class KeyReads {
 
     static void start(ShardReads reads, Caller caller, ReadTerms asked, KeyQuestion question) {
         try {
-            ShardMap map = reads.shards.map();
-            if (!map.isSharded()) {
-                new RoutedReading(reads, caller, asked, reads.served.replica(), question.reader(), question)
-                        .begin(question);
-                return;
-            }
             ReadTerms terms = reads.inShards(asked, false);
-            Descriptor shard = map.shardWith(question.homeKey()).descriptor();
+            Descriptor shard = reads.shards.map().shardWith(question.homeKey()).descriptor();
             ShardReplica own = reads.serving(shard.id(), terms.consistency());
             if (!question.liesIn(shard)) {
                 span(reads, caller, terms, question);

@@ -19,7 +19,6 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /** Answers the reads that other nodes send to the replicas of this one, with the rights of their users. Thread-safe. */
 final class RemoteReads implements ShardHost.Listener {
@@ -33,9 +32,6 @@ final class RemoteReads implements ShardHost.Listener {
     private record Lent(ShardSnapshot snapshot, Tenant tenant) {}
 
     final AccessControl access;
-
-    /** Null until the node counts space. */
-    volatile ShardedSpace.@Nullable Counter space;
 
     private final ShardReads reads;
     private final EncodedOperation.Decoder decoder;
@@ -79,7 +75,7 @@ final class RemoteReads implements ShardHost.Listener {
             } else if (reads.hasUsers(users)) {
                 begin.run();
             } else {
-                long deadlineNanos = Reading.patience(head.terms(), reads.nanos());
+                long deadlineNanos = RoutedReading.patience(head.terms(), reads.nanos());
                 Reading.await(request, done -> reads.served.replica().awaitRevision(users, deadlineNanos, done), begin);
             }
         });
@@ -95,7 +91,7 @@ final class RemoteReads implements ShardHost.Listener {
                 request.downloads = in.u8Or(0) == 1;
                 yield operations;
             }
-            case ReadCodec.ITEMS -> KeyQuestion.Items.read(in, reads.collections, request);
+            case ReadCodec.ITEMS -> KeyQuestion.Items.read(in, reads.root.collections, request);
             default -> ShardQuestion.read(kind, in, reads, caller.tenant(), terms);
         };
         RevisionToken known = question instanceof KeyQuestion.Value value ? value.known() : null;

@@ -72,10 +72,10 @@ final class ReplicaReads {
 
     // ---- Replicas ----
 
-    /** Asks this node's replica if that serves, and otherwise the others. Without shards it asks the root. */
+    /** Asks this node's replica if that serves, and otherwise the others. */
     <A> A ask(Caller caller, ReadTerms terms, ShardQuestion<A> question) {
         return inShard(terms, question, shard -> {
-            Replica own = shard == Descriptor.ROOT ? reads.served.replica() : reads.serving(shard, terms.consistency());
+            Replica own = reads.serving(shard, terms.consistency());
             if (own == null) {
                 Peers.Answered<BodyReader> answer = send(caller, terms, question, ReadCodec.FREE_BYTES, shard);
                 return question.reader().apply(answer.value(), new ShardQuestion.Origin(shard, answer.node()));
@@ -102,8 +102,7 @@ final class ReplicaReads {
         Retries retries = new Retries(reads, terms);
         while (true) {
             try {
-                List<List<KeyRange>> cut = reads.shards.isSharded() ? reads.cut(ranges) : List.of(ranges);
-                return reads.tasks.inParallel(cut, own -> ask(caller, terms, question.apply(own)));
+                return reads.tasks.inParallel(reads.cut(ranges), own -> ask(caller, terms, question.apply(own)));
             } catch (StoreException | ServiceException e) {
                 retries.pauseOrThrow(e);
             }
@@ -155,9 +154,7 @@ final class ReplicaReads {
     private <A> A inShard(ReadTerms terms, Question question, IntFunction<A> attempt) {
         Retries retries = new Retries(reads, terms, Retries.MARGIN_MILLIS);
         while (true) {
-            ShardMap map = reads.shards.map();
-            Descriptor shard =
-                    map.isSharded() ? map.shardWith(question.homeKey()).descriptor() : Descriptor.UNSHARDED;
+            Descriptor shard = reads.shards.map().shardWith(question.homeKey()).descriptor();
             if (reads.shards.gaps().contain(question.homeKey())) {
                 throw ServiceException.of(KnownGaps.failure());
             } else if (!question.liesIn(shard)) {
@@ -204,7 +201,7 @@ final class ReplicaReads {
     }
 
     private boolean lacksLeader(int shard) {
-        return shard != Descriptor.ROOT && reads.shards.router().leader(shard) == null;
+        return reads.shards.router().leader(shard) == null;
     }
 
     private static ServiceException outage(int shard) {

@@ -60,7 +60,7 @@ final class Retries {
         Descriptor moved = failure.moved();
         if (moved != null) {
             reads.shards.learn(moved);
-        } else if (!reads.shards.isSharded() || !mayPass(failure)) {
+        } else if (!mayPass(failure)) {
             throw failure;
         }
         boolean isOutage = failure.kind() == ServiceException.Kind.NO_LEADER;

@@ -7,9 +7,9 @@ import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
-import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;
+import dev.varve.service.keys.SpaceQuery;
 import dev.varve.service.routing.ShardSnapshot.Use;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
@@ -114,15 +114,21 @@ final class ShardHandlers {
 
     static void spread(RoutedReading reading, List<KeyRange> ranges, Consumer<KeySpread> done) {
         KeyRange hull = ShardReads.hull(ranges);
-        whenOwn(reading, hull, () -> whenCounted(reading, hull, reading.reads.counter.spread(reading, ranges), done));
+        whenOwn(
+                reading,
+                hull,
+                () -> whenCounted(
+                        reading,
+                        hull,
+                        reading.reads.counter.spread(reading.replica, reading.caller.tenant(), reading.terms, ranges),
+                        done));
     }
 
-    static void space(RoutedReading reading, KeyRange range, ShardedSpace.Query query, Consumer<SpaceUsage> done) {
-        ShardedSpace.Counter counter = reading.reads.others().space;
-        if (counter == null) {
-            throw new ServiceException(ServiceException.Kind.NOT_READY, "a node with a replica is starting");
-        }
-        whenOwn(reading, range, () -> whenCounted(reading, range, counter.count(reading.replica, range, query), done));
+    static void space(RoutedReading reading, KeyRange range, SpaceQuery query, Consumer<SpaceUsage> done) {
+        whenOwn(
+                reading,
+                range,
+                () -> whenCounted(reading, range, reading.reads.root.space(reading.replica, range, query), done));
     }
 
     private static void whenOwn(RoutedReading reading, KeyRange hull, Runnable then) {

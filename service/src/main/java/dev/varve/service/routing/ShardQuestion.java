@@ -15,6 +15,8 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;
+import dev.varve.service.keys.SpaceQuery;
+import dev.varve.service.keys.UnchangedKeys;
 import dev.varve.service.routing.ShardSnapshot.Use;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
@@ -127,7 +129,7 @@ record ShardQuestion<A>(
                 (in, _) -> new KeySpread(in.list(() -> new KeySpread.Stretch(in.longBytes(), in.i64()))));
     }
 
-    static ShardQuestion<SpaceUsage> space(KeyRange range, ShardedSpace.Query query) {
+    static ShardQuestion<SpaceUsage> space(KeyRange range, SpaceQuery query) {
         return new ShardQuestion<>(
                 range,
                 out -> write(out, ReadCodec.SPACE, List.of(range))
@@ -195,9 +197,9 @@ record ShardQuestion<A>(
     /** Returns the conditions of some keys, which are in order, with the present revision. */
     static ShardQuestion<List<Unchanged>> unchangedFromNow(List<Unchanged> keys) {
         return new ShardQuestion<>(
-                ShardReads.hull(UnchangedKeys.rangesOf(keys)),
+                ShardReads.hull(ShardedUnchanged.rangesOf(keys)),
                 out -> out.u8(ReadCodec.UNCHANGED_FROM_NOW).list(keys, key -> out.longBytes(key.key())),
-                (reading, done) -> UnchangedKeys.answerFromNow(reading, keys, done),
+                (reading, done) -> ShardedUnchanged.answerFromNow(reading, keys, done),
                 (conditions, out) -> out.i64(conditions.getFirst().revision()),
                 (in, _) -> UnchangedKeys.since(UnchangedKeys.keysOf(keys), in.i64()));
     }
@@ -205,10 +207,10 @@ record ShardQuestion<A>(
     /** Returns whether the conditions of some keys hold, which are in order. */
     static ShardQuestion<Boolean> areUnchanged(List<Unchanged> keys) {
         return new ShardQuestion<>(
-                ShardReads.hull(UnchangedKeys.rangesOf(keys)),
+                ShardReads.hull(ShardedUnchanged.rangesOf(keys)),
                 out -> out.u8(ReadCodec.ARE_UNCHANGED)
                         .list(keys, key -> out.longBytes(key.key()).i64(key.revision())),
-                (reading, done) -> UnchangedKeys.answerCheck(reading, keys, done),
+                (reading, done) -> ShardedUnchanged.answerCheck(reading, keys, done),
                 (hold, out) -> out.flag(hold),
                 (in, _) -> in.flag());
     }
@@ -229,7 +231,7 @@ record ShardQuestion<A>(
                 long endNanos = terms.deadlineNanos() - ShardedSpace.ANSWER_NANOS;
                 yield space(
                         in.list(in::range).getFirst(),
-                        new ShardedSpace.Query(in.longBytes(), in.longBytes(), in.i32(), endNanos, () -> false));
+                        new SpaceQuery(in.longBytes(), in.longBytes(), in.i32(), endNanos, () -> false));
             }
             case ReadCodec.ROUND_ONE -> roundOne(in.list(() -> new Wanted(in.longBytes(), in.i32())), in.i32(), true);
             case ReadCodec.ROUND_TWO -> roundTwo(in.list(in::longBytes), ReadCodec.mark(in));

@@ -4,10 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.ReadLocks;
@@ -27,10 +24,11 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ReadRequest;
-import dev.varve.service.ReadRouter;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
+import dev.varve.service.keys.KeyCounter;
+import dev.varve.service.keys.RootRange;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.ClusterLevel;
@@ -45,19 +43,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The shared access of one node's reads to the shards: {@code docs/architecture-shards.md}. Without shards it
- * sends nothing. Thread-safe.
+ * The shared access of one node's reads to the shards: {@code docs/architecture-shards.md}. Thread-safe.
  */
-public final class ShardReads implements ReadRouter {
+final class ShardReads {
 
     /** Faults that a test can switch on, to show that its checks find them. */
     enum PlantedBug {
         IGNORES_PREPARED,
         CONFIRMS_NO_LOCK,
-        RAISES_NO_SHARD,
-        READS_NEWEST_CHUNKS
+        RAISES_NO_SHARD
     }
 
+    final RootRange root;
     final ServedStore served;
     final Shards shards;
     final ReadPool pool;
@@ -68,8 +65,6 @@ public final class ShardReads implements ReadRouter {
     final Tasks tasks;
     final ReplicaReads replicas = new ReplicaReads(this);
     final KeyCounter counter;
-    final CollectionTypes collections;
-    final KeySpreads spreads = new KeySpreads(this);
 
     /** The snapshots that requests have not taken over. A front end may give up a request without notice. */
     final Leases<ShardSnapshots> unclaimed;
@@ -81,8 +76,6 @@ public final class ShardReads implements ReadRouter {
     @GuardedBy("this")
     private @Nullable ReadLocks locks;
 
-    private volatile QuotaMeters quotas = QuotaMeters.NONE;
-
     /** Set only by tests. */
     volatile @Nullable PlantedBug bug;
 
@@ -92,13 +85,13 @@ public final class ShardReads implements ReadRouter {
      * @param threads the size of the pool
      * @param memory the memory for large answers
      */
-    public ShardReads(ServedStore served, ReadPool pool, int threads, FairBudget memory, CollectionTypes collections) {
-        this.collections = collections;
-        this.served = served;
+    ShardReads(RootRange root, int threads, FairBudget memory) {
+        this.root = root;
+        this.served = root.served;
         this.shards = Shards.of(served);
-        this.pool = pool;
+        this.pool = root.pool;
         this.waiting = pool.forWaiting(new ThreadShare(Math.max(1, threads / 4)));
-        this.counter = new KeyCounter(pool, served::nanos);
+        this.counter = root.counter;
         this.memory = memory;
         this.ticker = served.replica().store().state().environment().ticker();
         this.unclaimed =
@@ -109,52 +102,14 @@ public final class ShardReads implements ReadRouter {
     }
 
     /** Starts to answer the reads of other nodes. Called at most once. */
-    public void answerOthers(EncodedOperation.Decoder decoder, AuditLog audit) {
+    void answerOthers(ShardHost host, EncodedOperation.Decoder decoder, AuditLog audit) {
         RemoteReads answers = new RemoteReads(this, new AccessControl(served, audit, null, false, false), decoder);
         others = answers;
-        ShardHost host = served.shards();
-        if (host != null) {
-            answers.serve(host);
-        }
-    }
-
-    /** Notes the reads of keys in these meters from now on. */
-    public void noteIn(QuotaMeters meters) {
-        quotas = meters;
-    }
-
-    /** Returns where the keys of each user lie, for random draws. */
-    public KeySpreads spreads() {
-        return spreads;
+        answers.serve(host);
     }
 
     RemoteReads others() {
         return requireNonNull(others, "this node does not answer others");
-    }
-
-    @Override
-    public Shards shards() {
-        return shards;
-    }
-
-    @Override
-    public QuotaMeters quotas() {
-        return quotas;
-    }
-
-    @Override
-    public boolean ignoresPrepared() {
-        return has(PlantedBug.IGNORES_PREPARED);
-    }
-
-    @Override
-    public Spanning span(
-            Reading reading,
-            List<Operation> operations,
-            List<byte[]> named,
-            boolean needsLocks,
-            byte @Nullable [] met) {
-        return new SpanningRead(this, reading, operations, named, needsLocks, met);
     }
 
     // ---- Finding shards ----

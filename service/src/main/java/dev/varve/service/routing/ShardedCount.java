@@ -10,6 +10,7 @@ import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.Tally;
+import dev.varve.service.keys.KeyCounter;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;

@@ -1,16 +1,26 @@
 package dev.varve.service.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
+import dev.varve.service.ReadPool;
 import dev.varve.service.ReadTerms;
+import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
+import dev.varve.service.keys.ListCursor;
+import dev.varve.service.keys.RangeSnapshots;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Opens the snapshots from which a range is streamed on a sharded cluster. They show one moment.
@@ -19,7 +29,7 @@ import java.util.List;
  * locked in two shards, then in four, and so on, until the page is full. A
  * first page raises all shards within its bounds, so a watch from its revision misses no write.
  */
-final class ShardedRange {
+final class ShardedRange implements RangeSnapshots {
 
     /** A larger page is taken from all shards at once, since counting its entries first would take too long. */
     private static final long COUNTED_ENTRIES_MAX = 10_000;
@@ -27,19 +37,77 @@ final class ShardedRange {
     /** So many entries are passed to find out whether a page is full. The query may leave out most of them. */
     private static final int COUNTED_STEPS_MAX = 100_000;
 
-    /** @param revision the snapshots have all writes of the page up to this commit revision */
-    record Opened(ShardSnapshots snapshots, long revision) {}
-
     private final ShardReads reads;
+    private final Reading root;
     private final RangeQuery query;
 
-    ShardedRange(ShardReads reads, RangeQuery query) {
+    /** Null until they are open. */
+    private @Nullable ShardSnapshots opened;
+
+    private long openedRevision;
+
+    ShardedRange(ShardReads reads, Reading root, RangeQuery query) {
         this.reads = reads;
+        this.root = root;
         this.query = query;
     }
 
+    @Override
+    public ReadPool pool() {
+        return opened == null ? reads.waiting : opened.pool();
+    }
+
+    @Override
+    public StoredKeys keys() {
+        ShardSnapshots snapshots;
+        try {
+            snapshots = opened != null
+                    ? opened
+                    : reads.tasks.start(root.caller.tenant(), this::open).join();
+        } catch (CompletionException e) {
+            throw ServiceException.ofFuture(e);
+        }
+        snapshots.claim();
+        return snapshots;
+    }
+
+    @Override
+    public List<KeyRange> ranges() {
+        return requireNonNull(opened).ranges();
+    }
+
+    @Override
+    public long revision() {
+        return openedRevision;
+    }
+
+    @Override
+    public long aheadMicros(byte[] key) {
+        return requireNonNull(opened).timeMicros(key) - root.replica.timeMicros();
+    }
+
+    @Override
+    public long passedMicros(byte[] key) {
+        ShardSnapshot shard = requireNonNull(opened).with(key);
+        if (root.isStale() || root.replica.level() < ClusterLevel.VERSION_0_7) {
+            return shard.timeMicros(reads.nanos());
+        }
+        return shard.keys() instanceof RemoteSnapshot remote
+                ? remote.passedMicros(root.caller)
+                : requireNonNull(shard.local()).passedMicros();
+    }
+
+    @Override
+    public void close() {
+        if (opened != null) {
+            opened.close();
+        }
+    }
+
     /** Runs on a task. Each turn of the loop is an attempt with new snapshots. */
-    Opened open(Caller caller, ReadTerms asked) {
+    ShardSnapshots open() {
+        Caller caller = root.caller;
+        ReadTerms asked = root.terms;
         boolean isFirstPage = query.keys().equals(query.asked());
         int width = query.limit() > COUNTED_ENTRIES_MAX ? Integer.MAX_VALUE : 1;
         boolean metBusyShard = false;
@@ -79,7 +147,9 @@ final class ShardedRange {
                     metBusyShard = true;
                 } else if (checked.isCurrent()) {
                     reads.shards.router().answered(revision);
-                    return new Opened(snapshots.handOver(terms.deadlineNanos()), revision);
+                    openedRevision = revision;
+                    opened = snapshots.handOver(terms.deadlineNanos());
+                    return opened;
                 }
             } catch (StoreException | ServiceException e) {
                 retries.pauseOrThrow(e);

@@ -3,13 +3,11 @@ package dev.varve.service.routing;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.SpaceUsage;
-import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ShardReplica;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
+import dev.varve.service.keys.SpaceQuery;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.StoreException;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -17,15 +15,14 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
 /**
- * Sums the space under a prefix over the shards, one after the other, or counts it in the root if there are none. A
+ * Sums the space under a prefix over the shards, one after the other. A
  * folder that a boundary cuts is counted apart from the other children, so no shard omits its part of it. It checks no
  * rights, and asks no leader. Thread-safe.
  */
-public final class ShardedSpace {
+final class ShardedSpace {
 
     /** A count that ends at its deadline has so long to send its result. */
     static final long ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
@@ -33,68 +30,27 @@ public final class ShardedSpace {
     private static final SpaceUsage NOTHING = new SpaceUsage(0, 0, false, true, 0, List.of());
     private static final SpaceUsage LATE = new SpaceUsage(0, 0, false, false, 0, List.of());
 
-    /**
-     * The parameters of a count.
-     *
-     * @param separator empty for a slash or a colon
-     * @param deadlineNanos when to stop with an incomplete result
-     * @param abandoned true stops the count as the deadline does
-     */
-    @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    public record Query(
-            byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {}
-
-    /** Counts a range in one replica. It must not block. */
-    @FunctionalInterface
-    public interface Counter {
-        CompletableFuture<SpaceUsage> count(Replica replica, KeyRange range, Query query);
-    }
-
     private final ShardReads reads;
-    private final Counter counter;
 
-    /** Also lets other nodes use the counter. */
-    public ShardedSpace(ShardReads reads, Counter counter) {
+    ShardedSpace(ShardReads reads) {
         this.reads = reads;
-        this.counter = counter;
-        reads.others().space = counter;
     }
 
-    /** Starts a count; see {@link Query}. The result fails with a {@link ServiceException}. */
-    public CompletableFuture<SpaceUsage> count(
-            byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {
-        Query query = new Query(prefix, separator, childrenMax, deadlineNanos, abandoned);
-        if (reads.shards.isSharded()) {
-            return start(query);
-        }
-        try {
-            Replica root = reads.served.replica();
-            return counter.count(root, KeyRange.prefix(prefix), query).thenCompose(usage -> {
-                if (root instanceof ShardReplica group
-                        && group.shardView().descriptor().isSharded()) { // The count may have seen the trim.
-                    reads.shards.learn(group.shardView().descriptor());
-                    return start(query);
-                }
-                return CompletableFuture.completedFuture(usage);
-            });
-        } catch (StoreException e) {
-            return CompletableFuture.failedFuture(ServiceException.of(e));
-        }
-    }
-
-    private CompletableFuture<SpaceUsage> start(Query query) {
+    /** Starts a count. The result fails with a {@link ServiceException}. */
+    CompletableFuture<SpaceUsage> count(SpaceQuery query) {
         return reads.tasks
-                .start(() -> largest(sum(query), query.childrenMax))
+                .start(() -> largest(sum(query), query.childrenMax()))
                 .exceptionallyCompose(failure -> CompletableFuture.failedFuture(ServiceException.ofFuture(failure)));
     }
 
-    private SpaceUsage sum(Query query) {
-        Folders folders = new Folders(query.prefix, query.separator);
-        ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, query.deadlineNanos + ANSWER_NANOS);
+    private SpaceUsage sum(SpaceQuery query) {
+        Folders folders = new Folders(query.prefix(), query.separator());
+        ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, query.deadlineNanos() + ANSWER_NANOS);
         Retries retries = new Retries(reads, terms);
-        KeyRange rest = KeyRange.prefix(query.prefix);
+        KeyRange rest = KeyRange.prefix(query.prefix());
         SpaceUsage all = NOTHING;
-        while (!reads.at(query.deadlineNanos).hasPassed() && !query.abandoned.getAsBoolean()) {
+        while (!reads.at(query.deadlineNanos()).hasPassed()
+                && !query.abandoned().getAsBoolean()) {
             KeyRange piece = firstPiece(rest, folders);
             try {
                 all = merge(
@@ -109,7 +65,7 @@ public final class ShardedSpace {
                 return all;
             }
             boolean cutsFolder = folders.of(end) != null; // Its first part must stay, however small it is.
-            all = cutsFolder ? all : largest(all, query.childrenMax);
+            all = cutsFolder ? all : largest(all, query.childrenMax());
             rest = new KeyRange(end, rest.end());
         }
         return merge(all, LATE);

@@ -17,7 +17,6 @@ import dev.varve.commands.users.ReadableRanges;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ReadRequest;
-import dev.varve.service.ReadRouter;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
@@ -46,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The rounds cannot serve a step that scans, or that uses a key which it has not named, a large value which it has
  * not announced, a hash whose fields have deadlines, or rows for which no local replica has the same head.
  */
-final class SpanningRead implements ReadRouter.Spanning {
+final class SpanningRead implements SpanningKeys.Steps {
 
     /** The rounds hold memory, so they do not wait long for a shard. A read that waits for locks holds none. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -81,7 +80,7 @@ final class SpanningRead implements ReadRouter.Spanning {
 
     private @Nullable SpanningKeys keys;
 
-    /** See {@link ReadRouter#span}. */
+    /** See {@link Reading#span}. */
     SpanningRead(
             ShardReads reads,
             Reading reading,

@@ -9,7 +9,7 @@ import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.Durability;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;

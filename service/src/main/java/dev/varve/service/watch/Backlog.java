@@ -26,8 +26,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the logs for a watch that is behind. The root's log has its writes in order. Those of several ranges go through a
- * {@link MergedWatch}, which only notes where a large write is. That is read again when its turn has come, record by
+ * Reads the logs for a watch that is behind. The root's log has its writes in order. Those of several ranges go through
+ * a {@link MergedWatch}, which only notes where a large write is. That is read again when its turn has come, record by
  * record. One thread at a time uses a backlog.
  *
  * <p>A large write is first only measured, without loading its values. It is read again when the caller has reserved
@@ -47,7 +47,10 @@ final class Backlog implements AutoCloseable {
     /** A watch that must read more writes of the root would get too many others while it joins. */
     private static final int NEAR_WRITES = 4096;
 
-    /** A feed that is less behind the cluster time is as good as at its end. Beyond the root, revisions are microseconds. */
+    /**
+     * A feed that is less behind the cluster time is as good as at its end. Beyond the root, revisions are
+     * microseconds.
+     */
     private static final long NEAR_MICROS = TimeUnit.SECONDS.toMicros(1);
 
     private final NodeLogs logs;

@@ -16,7 +16,7 @@ import dev.varve.service.SizeLimits;
 import dev.varve.service.feeds.LeaderContact;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.feeds.RangeLogs;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.time.Duration;

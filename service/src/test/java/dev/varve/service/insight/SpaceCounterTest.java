@@ -11,7 +11,7 @@ import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
-import dev.varve.service.routing.ShardedSpace;
+import dev.varve.service.keys.SpaceQuery;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -280,7 +280,7 @@ class SpaceCounterTest {
     }
 
     private CompletableFuture<SpaceUsage> begin(SpaceCounter counter, long deadline, BooleanSupplier abandoned) {
-        ShardedSpace.Query query = new ShardedSpace.Query(new byte[0], bytes("/"), 10, deadline, abandoned);
+        SpaceQuery query = new SpaceQuery(new byte[0], bytes("/"), 10, deadline, abandoned);
         return counter.count(served.replica(), KeyRange.all(), query);
     }
 

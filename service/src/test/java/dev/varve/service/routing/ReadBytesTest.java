@@ -33,6 +33,8 @@ import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;
+import dev.varve.service.keys.KeyValueService;
+import dev.varve.service.keys.SpaceQuery;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
@@ -70,7 +72,8 @@ class ReadBytesTest {
     @BeforeEach
     void open(@TempDir Path data) {
         served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run);
-        reads = new ShardReads(served, new ReadPool(Runnable::run, 1), 1, new FairBudget(0, 0), CollectionTypes.NONE);
+        reads = new ShardReads(
+                new KeyValueService(served, new ReadPool(Runnable::run, 1)).root(), 1, new FairBudget(0, 0));
     }
 
     @AfterEach
@@ -165,8 +168,7 @@ class ReadBytesTest {
         SpaceUsage.Child child = new SpaceUsage.Child(ShownKey.of(bytes("n")), true, 4, 5, false);
         both(
                 "space",
-                ShardQuestion.space(
-                        RANGES.getFirst(), new ShardedSpace.Query(bytes("p"), bytes("/"), 3, 0, () -> false)),
+                ShardQuestion.space(RANGES.getFirst(), new SpaceQuery(bytes("p"), bytes("/"), 3, 0, () -> false)),
                 new SpaceUsage(1, 2, true, false, 3, List.of(child)));
         Mark mark = new Mark(1, 2, 3);
         both(

@@ -2,13 +2,13 @@ package dev.varve.service.routing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.ReadPool;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import java.nio.file.Path;
@@ -23,7 +23,8 @@ class ShardReadsTest {
     void memoryAboveTheCapacityIsCountedWholeAndOnlyGrantedBesideLittle(@TempDir Path data) {
         FairBudget memory = new FairBudget(100, 0);
         try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run)) {
-            ShardReads reads = new ShardReads(served, new ReadPool(Runnable::run, 1), 1, memory, CollectionTypes.NONE);
+            ShardReads reads =
+                    new ShardReads(new KeyValueService(served, new ReadPool(Runnable::run, 1)).root(), 1, memory);
             Runnable free = reads.hold(Tenant.SYSTEM, 180);
             assertThat(memory.used()).isEqualTo(180);
             assertThat(reads.tryHold(Tenant.SYSTEM, 1)).isNull();
@@ -42,7 +43,7 @@ class ShardReadsTest {
         ThreadShare oneThread = new ThreadShare(1);
         ReadPool pool = new ReadPool(task -> oneThread.execute(reading::add, task), waiting::add, 100);
         try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run)) {
-            ShardReads reads = new ShardReads(served, pool, 1, new FairBudget(0, 0), CollectionTypes.NONE);
+            ShardReads reads = new ShardReads(new KeyValueService(served, pool).root(), 1, new FairBudget(0, 0));
             for (int user = 0; user < 20; user++) {
                 assertThat(reads.waiting.begin(Tenant.user("u" + user), () -> {}))
                         .isTrue();

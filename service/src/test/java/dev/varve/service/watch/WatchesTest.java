@@ -19,7 +19,7 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.NodeLogs;
-import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

@@ -1,9 +1,10 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.User;
+import dev.varve.replication.node.Replica;
 import dev.varve.service.CountsReader;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ReadTerms;
@@ -34,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * one update share the next one, unless they need {@linkplain #countNow a certain moment}. An update goes on when its
  * requests have given up, so that later ones find a result. Thread-safe.
  */
-final class KeyCounter {
+public final class KeyCounter {
 
     /** A small tally keeps at most 192 KiB. One user needs one for each database in which it may read. */
     private static final int TALLIES_MAX = 64;
@@ -70,12 +71,8 @@ final class KeyCounter {
         this.ticker = ticker;
     }
 
-    /**
-     * Makes the counts of a read of the root. Called on the thread of its request.
-     *
-     * @param inShards runs in place of the answer if shards have been enabled, since the root may be trimmed then
-     */
-    void count(Reading reading, CountsReader reader, Runnable inShards) {
+    /** Makes the counts of a read of the root. Called on the thread of its request. */
+    void count(Reading reading, CountsReader reader) {
         User user = reading.caller.current().user();
         List<CompletableFuture<KeyCount>> counts = new ArrayList<>();
         for (List<KeyRange> asked : reader.ranges()) {
@@ -84,7 +81,7 @@ final class KeyCounter {
             if (ranges.isEmpty()) {
                 counts.add(CompletableFuture.completedFuture(KeyCount.NONE));
             } else {
-                Shared shared = shared(reading, ranges, Tally.EXACT_KEYS);
+                Shared shared = shared(reading.replica, ranges, Tally.EXACT_KEYS);
                 counts.add(
                         reader.needsNew()
                                 ? waiter.result
@@ -97,46 +94,45 @@ final class KeyCounter {
         }
         Executor suspended = reader.suspend();
         var _ = CompletableFuture.allOf(counts.toArray(CompletableFuture<?>[]::new))
-                .whenComplete((_, failure) -> suspended.execute(() -> {
-                    if (reading.hasShards()) {
-                        Reading.guarded(reader, inShards);
-                    } else if (failure == null) {
+                .whenComplete((_, failure) -> suspended.execute(() -> Reading.guarded(reading, () -> {
+                    reading.requireOwn(KeyRange.all()); // After a split the count may have seen the trim.
+                    if (failure == null) {
                         reader.counts(
                                 counts.stream().map(CompletableFuture::join).toList());
                     } else {
                         reader.failed(ServiceException.ofRead(Objects.requireNonNull(failure.getCause())));
                     }
-                }));
+                })));
     }
 
     /**
      * Counts the keys of some ranges in the replica of a read, as they are during this call. The result fails with a
      * {@link ServiceException}. The caller must cancel it if it gives up.
      */
-    CompletableFuture<KeyCount> countNow(Reading reading, List<KeyRange> ranges) {
+    public CompletableFuture<KeyCount> countNow(Reading reading, List<KeyRange> ranges) {
         Waiter waiter = new Waiter(reading.caller.tenant(), null, new CompletableFuture<>());
-        shared(reading, ranges, Tally.EXACT_KEYS).joinNow(waiter);
+        shared(reading.replica, ranges, Tally.EXACT_KEYS).joinNow(waiter);
         return waiter.result;
     }
 
     /** Counts them a moment later, and estimates more than {@link Tally#FEW_KEYS}. */
-    CompletableFuture<KeyCount> estimate(Reading reading, List<KeyRange> ranges) {
+    public CompletableFuture<KeyCount> estimate(Reading reading, List<KeyRange> ranges) {
         Waiter waiter = new Waiter(reading.caller.tenant(), reading.terms, new CompletableFuture<>());
-        shared(reading, ranges, Tally.FEW_KEYS).join(waiter);
+        shared(reading.replica, ranges, Tally.FEW_KEYS).join(waiter);
         return waiter.result;
     }
 
     /** Like {@link #estimate}, but returns where the keys lie. */
-    CompletableFuture<KeySpread> spread(Reading reading, List<KeyRange> ranges) {
-        Waiter waiter = new Waiter(reading.caller.tenant(), reading.terms, new CompletableFuture<>());
-        Shared shared = shared(reading, ranges, Tally.FEW_KEYS);
+    public CompletableFuture<KeySpread> spread(Replica replica, Tenant tenant, ReadTerms terms, List<KeyRange> ranges) {
+        Waiter waiter = new Waiter(tenant, terms, new CompletableFuture<>());
+        Shared shared = shared(replica, ranges, Tally.FEW_KEYS);
         shared.join(waiter);
         return waiter.result.thenApply(_ -> shared.spread);
     }
 
     /** Drops the tallies of a store that has been closed. */
     @SuppressWarnings("ReferenceEquality") // A store that replaces another one is a new object.
-    synchronized void forget(Store store) {
+    public synchronized void forget(Store store) {
         tallies.values().removeIf(shared -> shared.store == store);
     }
 
@@ -146,22 +142,22 @@ final class KeyCounter {
         return shared == null ? KeyCount.NONE : shared.last;
     }
 
-    static List<KeyRange> readable(User user, List<KeyRange> ranges) {
+    public static List<KeyRange> readable(User user, List<KeyRange> ranges) {
         return ranges.stream()
                 .flatMap(range -> ReadableRanges.of(user, range).stream())
                 .toList();
     }
 
     @SuppressWarnings("ReferenceEquality") // A store that replaces another one is a new object.
-    private synchronized Shared shared(Reading reading, List<KeyRange> ranges, long exactKeys) {
-        Store store = reading.store;
+    private synchronized Shared shared(Replica replica, List<KeyRange> ranges, long exactKeys) {
+        Store store = replica.store();
         int shard = store.state().shard();
         tallies.entrySet()
                 .removeIf(each -> each.getValue().store != store
                         && (each.getValue().shard == shard
                                 || each.getKey().ranges.equals(ranges)));
         Shared shared =
-                tallies.computeIfAbsent(new Subject(ranges, exactKeys), subject -> new Shared(reading, subject));
+                tallies.computeIfAbsent(new Subject(ranges, exactKeys), subject -> new Shared(replica, subject));
         if (tallies.size()
                 > TALLIES_MAX + SHARD_TALLIES * store.state().resources().shardStores()) {
             tallies.pollFirstEntry().getValue().isDropped = true;
@@ -174,7 +170,7 @@ final class KeyCounter {
     }
 
     /** Returns the failure of a request whose count has not ended in time. */
-    static ServiceException late() {
+    public static ServiceException late() {
         return new ServiceException(
                 ServiceException.Kind.OVERLOADED,
                 "the keys were not counted before the deadline (--request-timeout); the count goes on, so ask again");
@@ -212,11 +208,11 @@ final class KeyCounter {
         @GuardedBy("this")
         private boolean isRunning;
 
-        Shared(Reading reading, Subject subject) {
-            this.store = reading.store;
+        Shared(Replica replica, Subject subject) {
+            this.store = replica.store();
             this.shard = store.state().shard();
             this.hasSpread = subject.exactKeys == Tally.FEW_KEYS;
-            this.tally = new Tally(store, reading.replica.overdue(), subject.ranges, subject.exactKeys);
+            this.tally = new Tally(store, replica.overdue(), subject.ranges, subject.exactKeys);
         }
 
         void join(Waiter waiter) {

@@ -1,4 +1,4 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.US_ASCII;

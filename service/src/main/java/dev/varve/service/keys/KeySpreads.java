@@ -1,14 +1,16 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
 import dev.varve.replication.rpc.Deadline;
-import dev.varve.service.Caller;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.service.AccessControl;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.counts.KeySpread;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.io.Ticker;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
@@ -18,12 +20,12 @@ import java.util.random.RandomGenerator;
 
 /**
  * Knows where the keys lie that a user may read, so that {@code RANDOMKEY} needs to read only one stretch. A replica of
- * each shard takes its {@link KeySpread} from its count of the keys.
+ * each range takes its {@link KeySpread} from its count of the keys.
  *
  * <p>A spread only weighs the draws. The keys themselves are read with the user's rights and consistency. So the node
  * asks in its own name, and uses the former spread if a count is slow or fails. Thread-safe.
  */
-public final class KeySpreads {
+final class KeySpreads {
 
     private static final int SPREADS_MAX = 32;
 
@@ -40,7 +42,9 @@ public final class KeySpreads {
     /** A script holds its thread and its keys while it waits. */
     private static final long SCRIPT_PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private final ShardReads reads;
+    private final RootRange root;
+    private final Tasks tasks;
+    private final Ticker ticker;
 
     /** By the readable ranges. The least recently used one is first. */
     @GuardedBy("this")
@@ -68,16 +72,15 @@ public final class KeySpreads {
         }
     }
 
-    KeySpreads(ShardReads reads) {
-        this.reads = reads;
+    KeySpreads(RootRange root) {
+        this.root = root;
+        this.tasks = new Tasks("reads", root.pool::goOn);
+        this.ticker = root.served.replica().store().state().environment().ticker();
     }
 
-    /**
-     * Returns a short stretch of keys. Its chance is its share of the keys that the user could lately read in the
-     * ranges. May wait for a count of these keys.
-     */
-    public KeyRange draw(String name, List<KeyRange> ranges, RandomGenerator random) {
-        User user = reads.others().access.user(name);
+    /** See {@link KeyValueService#drawStretch}. */
+    KeyRange draw(String name, List<KeyRange> ranges, RandomGenerator random) {
+        User user = AccessControl.user(root.served.users().known().table(), name);
         return user == null
                 ? KeyRange.all()
                 : of(user, ranges, SCRIPT_PATIENCE_NANOS).join().draw(random);
@@ -90,18 +93,17 @@ public final class KeySpreads {
             return CompletableFuture.completedFuture(KeySpread.UNKNOWN);
         }
         Update update = update(ranges);
-        Deadline patience = reads.at(update.begunNanos + Math.min(waitNanosMax, PATIENCE_NANOS));
+        Deadline patience = new Deadline(ticker, update.begunNanos + Math.min(waitNanosMax, PATIENCE_NANOS));
         if (update.result.isDone() || patience.hasPassed()) {
             return CompletableFuture.completedFuture(update.latest);
         }
-        return reads.tasks
-                .start(Tenant.user(user.name()), () -> patience.await(update.result))
+        return tasks.start(Tenant.user(user.name()), () -> patience.await(update.result))
                 .handle((_, _) -> update.latest);
     }
 
     /** Returns the last count of some ranges. Starts a new one if that is outdated. */
     private Update update(List<KeyRange> ranges) {
-        long now = reads.nanos();
+        long now = ticker.nanos();
         Update update;
         boolean isNew;
         synchronized (this) {
@@ -123,18 +125,10 @@ public final class KeySpreads {
 
     private void start(List<KeyRange> ranges, Update update) {
         ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, update.begunNanos + COUNT_NANOS_MAX);
-        var _ = reads.tasks
-                .start(() -> count(ranges, terms))
+        var _ = root.handover
+                .current()
+                .spread(ranges, terms)
                 .thenAccept(spread -> update.latest = spread)
-                .whenComplete((_, _) -> update.end(reads.nanos()));
-    }
-
-    private KeySpread count(List<KeyRange> ranges, ReadTerms terms) {
-        KeySpread.Builder all = new KeySpread.Builder();
-        Caller node = reads.others().access.node();
-        for (KeySpread spread : reads.replicas.askEach(node, terms, ranges, ShardQuestion::spread)) {
-            spread.stretches().forEach(stretch -> all.add(stretch.start(), stretch.keys()));
-        }
-        return all.build();
+                .whenComplete((_, _) -> update.end(ticker.nanos()));
     }
 }

@@ -1,4 +1,4 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import static java.util.Objects.requireNonNull;
 
@@ -17,10 +17,10 @@ import org.jspecify.annotations.Nullable;
  * Iterates over the keys of a query within some parts of its range. It stops once in each folder, and then seeks past
  * the folder. Each call may wait for the disk. Not thread-safe.
  */
-final class ListCursor implements AutoCloseable {
+public final class ListCursor implements AutoCloseable {
 
     /** What a move has reached. */
-    enum Found {
+    public enum Found {
         KEY,
         FOLDER,
         /** The end of a part, after which another part follows. */
@@ -47,7 +47,7 @@ final class ListCursor implements AutoCloseable {
     private @Nullable Head head;
 
     /** @param parts ranges in ascending order, without overlaps */
-    ListCursor(StoredKeys stored, RangeQuery query, List<KeyRange> parts) {
+    public ListCursor(StoredKeys stored, RangeQuery query, List<KeyRange> parts) {
         this.stored = stored;
         this.query = query;
         this.parts = query.order() == Order.ASCENDING ? parts : parts.reversed();
@@ -59,7 +59,7 @@ final class ListCursor implements AutoCloseable {
         return part < parts.size() ? open().longValueAhead() : 0;
     }
 
-    Found next() {
+    public Found next() {
         folder = null;
         head = null;
         if (part == parts.size()) {
@@ -100,7 +100,7 @@ final class ListCursor implements AutoCloseable {
     }
 
     /** Returns whether the present key holds a string, plain or chunked. Long heads stay unread. */
-    boolean isString() {
+    public boolean isString() {
         return !entry().isHead() || (entry().valueLength() <= Head.CHUNKED_BYTES_MAX && head().isChunked());
     }
 

@@ -1,4 +1,4 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.CommandRights;
@@ -9,9 +9,8 @@ import dev.varve.commands.Write;
 import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Times;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.users.User;
 import dev.varve.commands.users.Users;
+import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
@@ -35,49 +34,54 @@ import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;
-import dev.varve.sharding.Shards;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and writes keys for clients, whatever the protocol. Thread-safe. */
 public final class KeyValueService {
 
     private final ServedStore served;
-    private final Shards shards;
     private final ReadPool pool;
     private final SizeLimits limits;
-    private final Homes homes;
-    private final ShardReads reads;
-    private final ShardedCount counts;
+    private final RootRange root;
+    private final KeySpreads spreads;
+
+    /** Creates a service that knows no type of collections. */
+    public KeyValueService(ServedStore served, ReadPool pool) {
+        this(served, pool, CollectionTypes.NONE);
+    }
 
     /**
-     * A service on a store without shards.
+     * Creates the service of a node.
      *
      * @param pool runs the reads that may wait for the disk
      */
-    public KeyValueService(ServedStore served, ReadPool pool) {
-        this(new ShardReads(served, pool, 1, new FairBudget(Integer.MAX_VALUE, 0), CollectionTypes.NONE));
+    public KeyValueService(ServedStore served, ReadPool pool, CollectionTypes collections) {
+        this.served = served;
+        this.pool = pool;
+        this.limits = SizeLimits.of(served.replica().store());
+        this.root = new RootRange(served, pool, collections);
+        this.spreads = new KeySpreads(root);
     }
 
-    /** A service on the node that has these reads. */
-    public KeyValueService(ShardReads reads) {
-        this.reads = reads;
-        this.served = reads.served;
-        this.shards = Shards.of(served);
-        this.pool = reads.pool;
-        this.homes = new Homes(shards);
-        this.limits = SizeLimits.of(served.replica().store());
-        this.counts = new ShardedCount(reads);
+    /** Returns the range that has all keys at first. Features plug in there. */
+    public RootRange root() {
+        return root;
+    }
+
+    private RangeMap ranges() {
+        return root.handover.current();
     }
 
     /** The incarnation of the store, the first part of its {@linkplain RevisionToken revisions}. */
@@ -119,12 +123,12 @@ public final class KeyValueService {
 
     /** Returns the types of collections, whose parts a write may have. */
     public CollectionTypes collections() {
-        return reads.collections;
+        return root.collections;
     }
 
-    /** Returns the lookup of the commands' shards. */
+    /** Returns the lookup of the commands' ranges. */
     public Homes homes() {
-        return homes;
+        return ranges().homes();
     }
 
     /**
@@ -134,9 +138,7 @@ public final class KeyValueService {
      */
     public long largeWriteSteps(byte[] home) {
         try {
-            Replica replica = shards.isSharded()
-                    ? shards.host().replica(shards.map().shardWith(home).id())
-                    : served.replica();
+            Replica replica = ranges().replicaOf(home);
             return replica == null ? 0 : replica.store().state().partSteps();
         } catch (StoreException e) { // The store is being replaced.
             return 0;
@@ -145,7 +147,7 @@ public final class KeyValueService {
 
     /**
      * Makes changes, on whatever node leads. Writes of one thread with a common key take effect in the order of the
-     * calls, as long as the leader stays, and unless one of them {@linkplain Homes#maySpan may span shards}. The caller
+     * calls, as long as the leader stays, and unless one of them {@linkplain Homes#maySpan may span ranges}. The caller
      * needs the rights of {@link CommandRights}.
      */
     public void write(Caller caller, Write write, WriteTerms terms, WriteOutcome outcome) {
@@ -167,12 +169,7 @@ public final class KeyValueService {
         byte[] name = terms.idempotencyKey();
         Command named = name == null ? command : command.named(RequestId.ofClient(name, command));
         Consumer<Outcome> callback = ended -> tell(caller, !command.operations().isEmpty(), ended, outcome);
-        if (shards.isSharded()) {
-            shards.router().submit(named, terms.deadlineNanos(), callback);
-        } else { // If shards are enabled meanwhile, the root hands the write over.
-            Durability durability = Objects.requireNonNullElse(terms.durability(), Durability.MAJORITY);
-            served.replica().submit(named, durability, terms.deadlineNanos(), callback);
-        }
+        ranges().submit(named, terms, callback);
     }
 
     private static void tell(Caller caller, boolean hasResults, Outcome ended, WriteOutcome outcome) {
@@ -192,13 +189,13 @@ public final class KeyValueService {
 
     /** Applies operations that {@linkplain Operation#onlyReads only read}, as of one moment. */
     public void read(Caller caller, List<Operation> operations, ReadTerms terms, ResultsReader reader) {
-        KeyReads.start(reads, caller, terms, new KeyQuestion.Operations(operations, false, reader));
+        ranges().operations(caller, operations, terms, reader);
     }
 
     /** Returns whether all nodes know {@link Condition.Unchanged}, and the two reads for it. */
     public boolean knowsUnchanged() {
         try {
-            return served.shards() == null || served.replica().level() >= ClusterLevel.VERSION_0_7;
+            return served.isStandalone() || served.replica().level() >= ClusterLevel.VERSION_0_7;
         } catch (StoreException e) {
             throw ServiceException.of(e);
         }
@@ -215,7 +212,7 @@ public final class KeyValueService {
             ReadTerms terms,
             ReadRequest request,
             Consumer<List<Condition.Unchanged>> then) {
-        Reading.guarded(request, () -> new UnchangedKeys(reads).fromNow(caller, keys, terms, request, then));
+        ranges().unchangedFromNow(caller, keys, terms, request, then);
     }
 
     /** Tells whether such conditions still hold, without a write. The terms must not allow a stale read. */
@@ -225,22 +222,22 @@ public final class KeyValueService {
             ReadTerms terms,
             ReadRequest request,
             Consumer<Boolean> then) {
-        new UnchangedKeys(reads).check(caller, keys, terms, request, then);
+        ranges().areUnchanged(caller, keys, terms, request, then);
     }
 
     /** Reads the value of a key, or the length of a chunked string. The caller needs the right to read the key. */
     public void get(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        KeyReads.start(reads, caller, terms, new KeyQuestion.Value(key, false, terms.known(), reader));
+        ranges().value(caller, key, false, terms, reader);
     }
 
     /** Reads the length of a value from the index. */
     public void length(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        KeyReads.start(reads, caller, terms, new KeyQuestion.Value(key, true, terms.known(), reader));
+        ranges().value(caller, key, true, terms, reader);
     }
 
     /** Reads a range. The caller needs the right to read every key that can be in it. */
     public void range(Caller caller, RangeQuery query, ReadTerms terms, RangeReader reader) {
-        range(caller, query, terms, reader, reader::range);
+        ranges().range(caller, query, terms, reader, reader::range);
     }
 
     /**
@@ -249,39 +246,18 @@ public final class KeyValueService {
      * @param receiver must open the download, and close it in any case
      */
     public void download(Caller caller, byte[] key, ReadTerms terms, ReadRequest request, Consumer<Download> receiver) {
-        range(
-                caller,
-                RangeQuery.closed(key, key).keysOnly(),
-                terms,
-                request,
-                (entries, _, lag) -> receiver.accept(new Download(entries, pool, caller.tenant(), request, lag)));
-    }
-
-    /** See {@link RangeReader#range}. */
-    private interface RangeReceiver {
-        void accept(RangeEntries entries, long revision, long lag);
-    }
-
-    private void range(Caller caller, RangeQuery query, ReadTerms terms, ReadRequest request, RangeReceiver receiver) {
-        readRanges(caller, terms, request, reading -> {
-            if (hasShards(reading)) {
-                reads.onTask(caller, request, () -> {
-                    ShardedRange.Opened opened = new ShardedRange(reads, query).open(caller, terms);
-                    return () -> receiver.accept(
-                            new RangeEntries(reading, reads, query, opened),
-                            opened.revision(),
-                            opened.snapshots().lag());
-                });
-            } else {
-                caller.current().require(Permission.READ, query); // Rights that were revoked before are gone now.
-                receiver.accept(new RangeEntries(reading, reads, query, null), reading.store.revision(), reading.lag());
-            }
-        });
+        ranges().range(
+                        caller,
+                        RangeQuery.closed(key, key).keysOnly(),
+                        terms,
+                        request,
+                        (entries, _, lag) ->
+                                receiver.accept(new Download(entries, pool, caller.tenant(), request, lag)));
     }
 
     /** Reads one page of the members of a collection. The caller needs the right to read the key. */
     public void items(Caller caller, ItemsQuery query, ReadTerms terms, ItemsReader reader) {
-        KeyReads.start(reads, caller, terms, new KeyQuestion.Items(reads.collections, query, reader));
+        ranges().items(caller, query, terms, reader);
     }
 
     /**
@@ -291,7 +267,7 @@ public final class KeyValueService {
      */
     public void keys(Caller caller, long cursor, ReadTerms terms, KeysReader reader) {
         if (cursor == 0) {
-            keys(caller, null, terms, reader);
+            ranges().keys(caller, null, terms, reader);
             return;
         }
         Executor suspended = reader.suspend();
@@ -305,7 +281,7 @@ public final class KeyValueService {
                                 reader.failed(
                                         new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, "invalid cursor"));
                             } else {
-                                keys(caller, key, terms, reader);
+                                ranges().keys(caller, key, terms, reader);
                             }
                         }));
     }
@@ -320,27 +296,9 @@ public final class KeyValueService {
         return served.cursors().advance(caller.name(), former, key);
     }
 
-    private void keys(Caller caller, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
-        readRanges(caller, terms, reader, reading -> {
-            KeysRead keys = new KeysRead(reading, reads, reader, after);
-            if (hasShards(reading)) {
-                keys.beginInShards();
-            } else {
-                keys.beginInRoot();
-            }
-        });
-    }
-
     /** Counts the keys in the ranges of the reader that the caller may read. It estimates over ten million. */
     public void count(Caller caller, ReadTerms terms, CountsReader reader) {
-        readRanges(caller, terms, reader, reading -> {
-            Runnable inShards = () -> counts.count(caller, terms, reader);
-            if (hasShards(reading)) {
-                inShards.run();
-            } else {
-                reads.counter.count(reading, reader, inShards);
-            }
-        });
+        ranges().count(caller, terms, reader);
     }
 
     /**
@@ -348,13 +306,23 @@ public final class KeyValueService {
      * or unknown, if the keys cannot be counted within the time to wait.
      */
     public CompletableFuture<KeySpread> spread(Caller caller, List<KeyRange> ranges, long waitNanosMax) {
-        return reads.spreads.of(caller.current().user(), ranges, waitNanosMax);
+        return spreads.of(caller.current().user(), ranges, waitNanosMax);
     }
 
     /** Returns what {@link #count} has last found for these ranges and these rights, or no keys. */
     public KeyCount lastCount(Caller caller, List<KeyRange> ranges) {
-        User user = caller.current().user();
-        return shards.isSharded() ? counts.last(KeyCounter.readable(user, ranges)) : reads.counter.last(user, ranges);
+        return ranges().lastCount(caller.current().user(), ranges);
+    }
+
+    /** Draws a stretch of the keys that a user may read in some ranges, by its number of keys. May wait a second. */
+    public KeyRange drawStretch(String user, List<KeyRange> ranges, RandomGenerator random) {
+        return spreads.draw(user, ranges, random);
+    }
+
+    /** Counts the space under a prefix, as {@link SpaceQuery} says. It checks no rights, and asks no leader. */
+    public CompletableFuture<SpaceUsage> space(
+            byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {
+        return ranges().space(new SpaceQuery(prefix, separator, childrenMax, deadlineNanos, abandoned));
     }
 
     /**
@@ -388,22 +356,6 @@ public final class KeyValueService {
         return served.replicas().stream()
                 .mapToLong(replica -> replica.sequencerStats().expiry().expired())
                 .sum();
-    }
-
-    private boolean hasShards(Reading root) {
-        return shards.isSharded() || root.hasShards();
-    }
-
-    /** Starts a read of ranges, once the root has logged the time. Shards do that themselves, and need no root. */
-    private void readRanges(Caller caller, ReadTerms terms, ReadRequest request, Consumer<Reading> read) {
-        Reading.guarded(request, () -> {
-            Reading reading = new Reading(caller, served.replica(), pool, terms, request);
-            if (shards.isSharded()) {
-                read.accept(reading);
-            } else {
-                reading.whenCurrent(() -> reading.whenTimeIsLogged(() -> read.accept(reading)));
-            }
-        });
     }
 
     /** Starts a read of the root, once its state is as new as the terms demand. */

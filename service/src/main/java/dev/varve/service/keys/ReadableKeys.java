@@ -1,4 +1,4 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.operations.KeyType;

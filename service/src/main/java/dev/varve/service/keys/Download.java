@@ -1,4 +1,4 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.sharing.Tenant;

@@ -5,15 +5,11 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.commands.Condition.Unchanged;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.service.Caller;
-import dev.varve.service.Permission;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
-import dev.varve.service.Reading;
+import dev.varve.service.keys.KeyValueService;
+import dev.varve.service.keys.UnchangedKeys;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.Snapshot;
-import dev.varve.storage.Stored;
-import dev.varve.storage.StoredKeys;
-import dev.varve.storage.engine.LostRevisions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -26,36 +22,23 @@ import java.util.function.Function;
  * The reads for the {@link Unchanged} conditions of single keys. They need no common moment of their shards, and so no
  * lock: each key has its own revision, and a key that is unchanged now was unchanged before. Thread-safe.
  */
-final class UnchangedKeys {
+final class ShardedUnchanged {
 
     private final ShardReads reads;
 
-    UnchangedKeys(ShardReads reads) {
+    ShardedUnchanged(ShardReads reads) {
         this.reads = reads;
     }
 
     /** See {@link KeyValueService#unchangedFromNow}. */
     void fromNow(
             Caller caller, List<byte[]> keys, ReadTerms terms, ReadRequest request, Consumer<List<Unchanged>> then) {
-        Runnable inShards = () -> reads.onTask(caller, request, () -> {
-            List<Unchanged> all = askEach(caller, terms, since(keys, 0), ShardQuestion::unchangedFromNow).stream()
-                    .flatMap(List::stream)
-                    .toList();
+        reads.onTask(caller, request, () -> {
+            List<Unchanged> all =
+                    askEach(caller, terms, UnchangedKeys.since(keys, 0), ShardQuestion::unchangedFromNow).stream()
+                            .flatMap(List::stream)
+                            .toList();
             return () -> then.accept(all);
-        });
-        if (reads.shards.isSharded()) {
-            inShards.run();
-            return;
-        }
-        Reading root = new Reading(caller, reads.served.replica(), reads.pool, terms, request);
-        root.whenCurrent(() -> {
-            long revision = root.store.revision();
-            if (root.hasShards()) {
-                inShards.run();
-            } else {
-                requireRights(caller, keys);
-                then.accept(since(keys, revision));
-            }
         });
     }
 
@@ -73,7 +56,7 @@ final class UnchangedKeys {
             ReadTerms terms,
             List<Unchanged> keys,
             Function<List<Unchanged>, ShardQuestion<A>> question) {
-        requireRights(caller, keysOf(keys));
+        UnchangedKeys.requireRights(caller, UnchangedKeys.keysOf(keys));
         NavigableMap<byte[], Unchanged> sorted = new TreeMap<>(Arrays::compareUnsigned);
         keys.forEach(each -> sorted.merge(each.key(), each, (a, b) -> a.revision() < b.revision() ? a : b));
         List<A> answers = new ArrayList<>();
@@ -90,21 +73,8 @@ final class UnchangedKeys {
         return answers;
     }
 
-    static List<Unchanged> since(List<byte[]> keys, long revision) {
-        return keys.stream().map(key -> Unchanged.of(key, revision)).toList();
-    }
-
-    static List<byte[]> keysOf(List<Unchanged> keys) {
-        return keys.stream().map(Unchanged::key).toList();
-    }
-
     static List<KeyRange> rangesOf(List<Unchanged> keys) {
         return keys.stream().map(Unchanged::range).toList();
-    }
-
-    private static void requireRights(Caller caller, List<byte[]> keys) {
-        Caller now = caller.current();
-        keys.forEach(key -> now.require(Permission.READ, key));
     }
 
     // ---- In a replica. The keys are in order. ----
@@ -119,43 +89,23 @@ final class UnchangedKeys {
                 reading.mark();
                 long revision = ranges.stream().anyMatch(reading::meetsPrepared) ? before : now;
                 requireAnswerable(reading, keys);
-                done.accept(since(keysOf(keys), revision));
+                done.accept(UnchangedKeys.since(UnchangedKeys.keysOf(keys), revision));
             });
         });
     }
 
     static void answerCheck(RoutedReading reading, List<Unchanged> keys, Consumer<Boolean> done) {
         Runnable check = () -> {
-            boolean hold;
-            try (Snapshot snapshot = reading.snapshot()) {
-                hold = keys.stream().allMatch(key -> holds(reading, reading.replica.keys(snapshot), key));
-            }
+            boolean hold = UnchangedKeys.hold(reading, keys);
             requireAnswerable(reading, keys);
             done.accept(hold);
         };
         reading.afterRound(() -> reading.afterPrepared(rangesOf(keys), () -> reading.whenTimeIsLogged(check)));
     }
 
-    /** @param live hides the keys that have expired */
-    private static boolean holds(Reading reading, StoredKeys live, Unchanged condition) {
-        reading.requireTime();
-        if (LostRevisions.contain(reading.store.state(), condition.revision())) {
-            return false;
-        }
-        Stored found = live.find(condition.key(), false);
-        if (found != null) {
-            return found.revision() <= condition.revision();
-        }
-        return reading.store.reader().newest().find(condition.key(), false) == null
-                && !reading.store
-                        .state()
-                        .recentDeletes()
-                        .mayHave(condition.key(), condition.range().end(), condition.revision(), () -> {});
-    }
-
-    private static void requireAnswerable(Reading reading, List<Unchanged> keys) {
+    private static void requireAnswerable(RoutedReading reading, List<Unchanged> keys) {
         reading.requireOwn(ShardReads.hull(rangesOf(keys)));
         reading.requireUsers();
-        requireRights(reading.caller, keysOf(keys));
+        UnchangedKeys.requireRights(reading.caller, UnchangedKeys.keysOf(keys));
     }
 }

@@ -1,4 +1,4 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import static java.util.Objects.requireNonNull;
 
@@ -6,10 +6,10 @@ import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.ChunkedString;
+import dev.varve.commands.operations.CollectionTypes;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.PartReader;
 import dev.varve.commands.operations.Rows;
-import dev.varve.commands.users.ReadableRanges;
 import dev.varve.protocol.LongValue;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
@@ -17,14 +17,9 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.Reading;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
-import dev.varve.storage.KeyRange;
-import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoredCursor;
-import dev.varve.storage.StoredKeys;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
-import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -57,23 +52,18 @@ public final class RangeEntries implements AutoCloseable {
         }
     }
 
-    private static final List<KeyRange> WHOLE = List.of(KeyRange.prefix(new byte[0]));
+    /** See {@link RangeReader#range}. */
+    public interface Receiver {
+        void accept(RangeEntries entries, long revision, long lag);
+    }
 
     private final Reading reading;
-    private final ShardReads reads;
     private final Store store;
+    private final CollectionTypes collections;
     private final RangeQuery query;
-    private final List<KeyRange> readable;
     private long left;
 
-    /** The snapshot of the root, or those of the shards. */
-    private @Nullable Snapshot snapshot;
-
-    private ShardedRange.@Nullable Opened shards;
-
-    /** Whether shards were enabled after the read began. The snapshot of the root may then show the trim. */
-    private boolean isRootSplit;
-
+    private RangeSnapshots snapshots;
     private @Nullable ListCursor cursor;
 
     /** Reads the collection at which the cursor stands; null if it has no further parts. */
@@ -81,42 +71,30 @@ public final class RangeEntries implements AutoCloseable {
 
     private long part;
 
-    /**
-     * @param reading a read of the root
-     * @param shards null if the cluster has none yet
-     */
-    RangeEntries(Reading reading, ShardReads reads, RangeQuery query, ShardedRange.@Nullable Opened shards) {
+    /** Creates the entries of a query, for a read of the root. */
+    public RangeEntries(Reading reading, CollectionTypes collections, RangeQuery query, RangeSnapshots snapshots) {
         this.reading = reading;
-        this.reads = reads;
-        this.shards = shards;
         this.store = reading.store;
+        this.collections = collections;
         this.query = query;
-        this.readable = query.isReadableOnly() && shards == null
-                ? ReadableRanges.of(reading.caller.current().user(), query.keys())
-                : WHOLE;
+        this.snapshots = snapshots;
         this.left = query.limit();
     }
 
     /** Returns the pool on which the next calls must run, or null for any. Never blocks. */
     public @Nullable ReadPool pool() {
-        if (shards != null) {
-            return shards.snapshots().pool();
-        }
-        return isRootSplit ? reads.waiting : null;
+        return snapshots.pool();
     }
 
     /** Fixes the revision, as any first call does. Returns false if the next call needs another {@link #pool}. */
     public boolean begin() {
-        if (shards != null || snapshot != null || isRootSplit) {
-            return true;
-        }
+        RangeSnapshots before = snapshots;
         try {
-            snapshot = reading.snapshot();
-            isRootSplit = reading.descriptor().isSharded();
+            snapshots = before.begin();
         } catch (RuntimeException e) {
             throw ServiceException.ofRead(e);
         }
-        return !isRootSplit;
+        return snapshots.equals(before);
     }
 
     /** The memory for the next value or item if it is a long one, which the next step would read; else 0. */
@@ -143,7 +121,7 @@ public final class RangeEntries implements AutoCloseable {
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
-            parts = reads.collections.parts(key(), visibleRows());
+            parts = collections.parts(key(), visibleRows());
             part = -1;
             return Step.NOTHING; // The first item may need memory.
         } catch (RuntimeException e) {
@@ -152,30 +130,12 @@ public final class RangeEntries implements AutoCloseable {
     }
 
     private Rows visibleRows() {
-        Rows rows = KeyRows.reading(keys(), key(), head());
+        Rows rows = KeyRows.reading(snapshots.keys(), key(), head());
         if (!HashRows.hasDeadlines(rows.type(), rows.fields())) {
             return rows;
         }
-        long passedMicros = passedMicros();
+        long passedMicros = snapshots.passedMicros(key());
         return HashRows.visible(rows, reading.replica::times, micros -> micros <= passedMicros);
-    }
-
-    /** Returns the time up to which the fields of the present hash have expired. The log decides, as for keys. */
-    private long passedMicros() {
-        if (shards == null) {
-            return reading.isStale()
-                    ? reading.latestMicros()
-                    : reading.replica
-                            .overdue()
-                            .passedMicros(requireNonNull(snapshot).revision());
-        }
-        ShardSnapshot shard = shards.snapshots().with(key());
-        if (reading.isStale() || reading.replica.level() < ClusterLevel.VERSION_0_7) {
-            return shard.timeMicros(reads.nanos());
-        }
-        return shard.keys() instanceof RemoteSnapshot remote
-                ? remote.passedMicros(reading.caller)
-                : requireNonNull(shard.local()).passedMicros();
     }
 
     private Step nextKey() {
@@ -243,10 +203,7 @@ public final class RangeEntries implements AutoCloseable {
             return null;
         }
         byte[] key = key();
-        StoredKeys stored = reads.has(ShardReads.PlantedBug.READS_NEWEST_CHUNKS)
-                ? store.reader().newest()
-                : keys();
-        ChunkedString string = new ChunkedString(KeyRows.reading(stored, key, head()));
+        ChunkedString string = new ChunkedString(KeyRows.reading(snapshots.keys(), key, head()));
         return new LongValue() {
             @Override
             public int length() {
@@ -320,10 +277,7 @@ public final class RangeEntries implements AutoCloseable {
 
     /** The time until the key of the present entry expires; -1 if it never does. */
     public long expiresInMillis() {
-        long deadlineMicros = open().entry().deadlineMicros();
-        return shards == null || deadlineMicros == 0
-                ? reading.expiresInMillis(deadlineMicros)
-                : Reading.millisUntil(deadlineMicros, shards.snapshots().timeMicros(key()));
+        return open().entry().deadlineMicros() == 0 ? -1 : expiresInMillisAt(timeMicros());
     }
 
     /** The time on this node, for {@link #expiresInMillisAt}. */
@@ -337,14 +291,13 @@ public final class RangeEntries implements AutoCloseable {
         if (deadlineMicros == 0) {
             return -1;
         }
-        long shardAheadMicros = shards == null ? 0 : shards.snapshots().timeMicros(key()) - timeMicros();
-        return Reading.millisUntil(deadlineMicros, earlierMicros + shardAheadMicros);
+        return Reading.millisUntil(deadlineMicros, earlierMicros + snapshots.aheadMicros(key()));
     }
 
     /** The revision of the state that is read. */
     public long revision() {
         open();
-        return shards == null ? requireNonNull(snapshot).revision() : shards.revision();
+        return snapshots.revision();
     }
 
     /** The same revision as clients see it. */
@@ -357,44 +310,14 @@ public final class RangeEntries implements AutoCloseable {
         if (cursor != null) {
             cursor.close();
         }
-        if (snapshot != null) {
-            snapshot.close();
-        }
-        if (shards != null) {
-            shards.snapshots().close();
-        }
-    }
-
-    private StoredKeys keys() {
-        return shards == null ? reading.replica.keys(requireNonNull(snapshot)) : shards.snapshots();
+        snapshots.close();
     }
 
     private ListCursor open() {
-        if (cursor != null) {
-            return cursor;
+        if (cursor == null) {
+            var _ = begin();
+            cursor = new ListCursor(snapshots.keys(), query, snapshots.ranges());
         }
-        var _ = begin();
-        if (isRootSplit && shards == null) {
-            requireNonNull(snapshot).close();
-            shards = openShards();
-        }
-        if (shards != null) {
-            shards.snapshots().claim();
-        }
-        cursor = new ListCursor(
-                keys(), query, shards == null ? readable : shards.snapshots().ranges());
         return cursor;
-    }
-
-    private ShardedRange.Opened openShards() {
-        reads.shards.learn(reading.descriptor());
-        try {
-            ShardedRange range = new ShardedRange(reads, query);
-            return reads.tasks
-                    .start(reading.caller.tenant(), () -> range.open(reading.caller, reading.terms))
-                    .join();
-        } catch (CompletionException e) {
-            throw ServiceException.ofFuture(e);
-        }
     }
 }

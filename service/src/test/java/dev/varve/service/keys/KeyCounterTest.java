@@ -1,4 +1,4 @@
-package dev.varve.service.routing;
+package dev.varve.service.keys;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -529,7 +529,7 @@ class KeyCounterTest {
                 }
             };
             ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, nanos[0]);
-            counter.count(new Reading(caller, served.replica(), pool, terms, reader), reader, () -> {});
+            counter.count(new Reading(caller, served.replica(), pool, terms, reader), reader);
         }
 
         for (int i = turns.size(); i > 0; i--) {
@@ -561,7 +561,7 @@ class KeyCounterTest {
             }
             long deadline = nanos[0] + (reader == hasty || reader == late ? 0 : SOON.toNanos());
             ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, deadline);
-            counter.count(new Reading(caller, served.replica(), pool, terms, reader), reader, () -> {});
+            counter.count(new Reading(caller, served.replica(), pool, terms, reader), reader);
         }
         assertThat(hasty.answer).isEqualTo("0");
         assertThat(late.answer).contains("the count goes on");
