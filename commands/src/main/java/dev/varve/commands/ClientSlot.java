@@ -25,7 +25,7 @@ public record ClientSlot(String prefix, long number) {
     }
 
     /** Returns whether the key of a request's row belongs to a slot. */
-    static boolean hasRow(byte[] key) {
+    public static boolean hasRow(byte[] key) {
         return RequestRecord.origin(key) == RequestId.Origin.CLIENT && of(RequestRecord.name(key)) != null;
     }
 

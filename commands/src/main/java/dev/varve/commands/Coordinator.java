@@ -173,10 +173,10 @@ final class Coordinator {
             }
             return frames;
         };
-        leader.write(deletes, Long.MAX_VALUE, write -> {
+        steps.write(deletes, Long.MAX_VALUE, write -> {
             for (Decision each : finished) {
                 each.isBeingForgotten = false;
-                if (write.failure == null) {
+                if (write.failure() == null) {
                     decisions.remove(each.attempt, each);
                 }
             }

@@ -95,14 +95,21 @@ final class Decider {
         failedWrites++;
     }
 
-    /** Returns whether a run may have read state that never commits, or that has been split off. */
-    boolean drops(Run run) {
-        return run.failedWrites != failedWrites;
+    /** Returns whether the state that a slow run has read may no longer hold. */
+    boolean isOutdated(Run run) {
+        return isOutdated(run, expiryTimeMicros);
     }
 
-    /** Returns whether a key has expired that a run has taken as present. */
-    boolean hasExpiredDuring(Run run) {
-        return run.prior.earliestLiveMicros <= expiryTimeMicros;
+    /**
+     * A run is outdated if it may have read state that never commits or has been split off, if its user was changed, or
+     * if a key has expired that it has taken as present. After an expiry, the command's next run pins the time.
+     *
+     * @param loggedMicros the latest {@link ExpiryTime} that was proposed
+     */
+    boolean isOutdated(Run run, long loggedMicros) {
+        boolean expired = run.prior.earliestLiveMicros <= loggedMicros;
+        run.pending.expiredDuringRun |= expired;
+        return expired || run.userChanged || run.failedWrites != failedWrites;
     }
 
     /** Processes ended writes and decides commands whose wait is over, until none are left. */
@@ -198,8 +205,7 @@ final class Decider {
             if (prior.expiries != null && run.answer instanceof Outcome.ConditionFailed) {
                 basis = logExpiries(prior.expiries) == null ? lastWrite : basis; // The retry must not meet these keys.
             }
-            outbox.answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), basis);
-            waiting.dequeue(pending);
+            answer(run, basis);
         } else if (!isRefused(pending, logExpiries(prior.expiries)) && hasRoom(pending, effects)) {
             if (prior.dropsRows && sequencer.bug != PlantedBug.SWEEP_FREES_KEY_EARLY) {
                 pending.dropsRows = true;
@@ -209,14 +215,20 @@ final class Decider {
         }
     }
 
-    private void await(PendingCommand pending, PriorState prior, RunBudget.Wait wait) {
+    /** Ends a command whose run writes nothing. It is answered when the write on which it is based has ended. */
+    void answer(Run run, @Nullable PendingCommand basis) {
+        outbox.answer(new Follower(run.pending, Objects.requireNonNull(run.answer), run.writer), basis);
+        waiting.dequeue(run.pending);
+    }
+
+    private void await(PendingCommand pending, PriorState prior, Run.Wait wait) {
         pending.use(prior.used());
         if (prior.wantedRange != null) {
             pending.use(prior.wantedRange);
         } else if (!prior.wantedClaims.isEmpty()) {
             pending.claim(prior.wantedClaims);
         }
-        pending.progress().state = wait == RunBudget.Wait.MEMORY ? Progress.State.AWAITS_MEMORY : Progress.State.OTHER;
+        pending.progress().state = wait == Run.Wait.MEMORY ? Progress.State.AWAITS_MEMORY : Progress.State.OTHER;
         if (pending.role != null && !pending.role.stopped(wait)) {
             return;
         }

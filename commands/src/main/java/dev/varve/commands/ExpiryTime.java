@@ -4,6 +4,7 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.storage.Entry;
+import dev.varve.storage.Store;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param micros cluster time
  */
-record ExpiryTime(long micros) implements Operation, SystemRows {
+public record ExpiryTime(long micros) implements Operation, SystemRows {
 
     /** The key of the row. */
     static final byte[] KEY = {8};
@@ -26,6 +27,11 @@ record ExpiryTime(long micros) implements Operation, SystemRows {
     /** Returns the time in the row, or 0 if there is none. */
     static long of(@Nullable Entry row) {
         return row == null ? 0 : ByteBuffer.wrap(row.value()).getLong();
+    }
+
+    /** Returns the time of a store at a registered revision, or 0 if it has none. May wait for the disk. */
+    public static long at(Store store, long revision) {
+        return of(new NoteReader(store).lookup(KEY, revision, false).entry());
     }
 
     @Override
@@ -45,6 +51,7 @@ record ExpiryTime(long micros) implements Operation, SystemRows {
     }
 
     @Override
+    @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
     public FrameEncoder addTo(FrameEncoder frames) {
         byte[] value = ByteBuffer.allocate(Long.BYTES).putLong(micros).array();
         return frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, KEY, value);

@@ -13,7 +13,7 @@ import java.util.List;
  * The access of one {@link Run} to the keys of other shards. A run without locks stops at its first foreign key, and
  * its command then {@linkplain ShardHooks#span spans} shards. Not thread-safe.
  */
-interface ForeignKeys {
+public interface ForeignKeys {
 
     /** Returns the descriptor when the run began. A split drops the run. */
     Descriptor home();

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The lock of one attempt in one shard. Its {@link #holder} is a command that never runs, and stays first in its queues
- * of the {@link Overlay}. The {@link Participant} takes all steps. Guarded by the sequencer's lock.
+ * of the sequencer. The {@link Participant} takes all steps. Guarded by the sequencer's lock.
  */
 final class HeldLock implements Role {
 
@@ -110,7 +110,7 @@ final class HeldLock implements Role {
         this.id = id;
         this.holder = holder;
         this.namedKeys = namedKeys;
-        this.ranges = holder.ranges;
+        this.ranges = holder.ranges();
         this.waits = waits;
         keyBytes = ranges.stream().mapToLong(LockMemory::bytesOf).sum();
         namedKeys.forEach(this::add);

@@ -35,8 +35,8 @@ final class KeepAdvice {
     static String of(PendingCommand command, LockSet locks) {
         List<byte[]> keys = new ArrayList<>(command.userKeys());
         keys.addAll(locks.keys());
-        keys.add(command.command.homeKey());
-        for (KeyRange range : command.ranges) {
+        keys.add(command.command().homeKey());
+        for (KeyRange range : command.ranges()) {
             keys.add(Descriptor.start(range));
             keys.add(range.end() == null ? new byte[0] : range.end());
         }

@@ -199,7 +199,7 @@ public final class KeyExpiry implements AutoCloseable {
     }
 
     /** Returns when to look at a row. The latest possible deadline must not be taken for the absence of rows. */
-    static long due(long deadlineMicros) {
+    public static long due(long deadlineMicros) {
         return Math.min(deadlineMicros, NEVER - 1);
     }
 

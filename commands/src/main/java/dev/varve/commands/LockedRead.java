@@ -36,25 +36,25 @@ final class LockedRead implements Operation, Role {
 
     private static final int ITEM_BYTES = 64;
 
+    private interface Reading {
+        ShardReply read(KeyView view, RunState run);
+    }
+
     private final ShardLeader leader;
     private final ShardSteps steps;
     private final @Nullable HeldLock lock;
-    private final Function<WriteView, ShardReply> reading;
+    private final Reading reading;
     private final PendingCommand pending;
     private @Nullable ShardReply reply;
 
     /** Whether the command has failed because the lock is not held any more. */
     private boolean isLost;
 
-    /** Whether the lock takes the {@link ExpiryPin} if the read meets a deadline. A range may have very many. */
+    /** Whether the lock takes the pin of the expiry time if the read meets a deadline. A range may have very many. */
     private boolean pinsTime;
 
     private LockedRead(
-            ShardLeader leader,
-            @Nullable HeldLock lock,
-            Tenant tenant,
-            Function<WriteView, ShardReply> reading,
-            Consumer<ShardReply> caller) {
+            ShardLeader leader, @Nullable HeldLock lock, Tenant tenant, Reading reading, Consumer<ShardReply> caller) {
         this.leader = leader;
         this.steps = leader.steps;
         this.lock = lock;
@@ -77,32 +77,32 @@ final class LockedRead implements Operation, Role {
             boolean readsValues,
             @Nullable PendingCommand write,
             Consumer<ShardReply> caller) {
-        Function<WriteView, ShardReply> reading = view -> {
+        Reading reading = (view, run) -> {
             List<@Nullable Stored> shown = new ArrayList<>(keys.size());
             BitSet indexed = new BitSet();
             long bytes = 0;
             for (byte[] key : keys) {
                 int lengthMax = bytes < replyBytes(view) ? ShardReply.SHORT_BYTES : -1;
-                Stored found = view.prior().show(key, lengthMax);
+                Stored found = run.show(key, lengthMax);
                 if (readsValues
                         && found != null
                         && !found.isCold()
                         && found.value() == null
                         && found.length() <= lengthMax) {
-                    found = withValue(view, key, found);
+                    found = withValue(leader.steps.state(), run, key, found);
                 }
                 bytes += found == null || found.value() == null ? 0 : found.length();
-                indexed.set(shown.size(), found != null && view.prior().isIndexed(key, found));
+                indexed.set(shown.size(), found != null && run.isIndexed(key, found));
                 if (found != null && !found.isCold() && found.isHead()) {
-                    view.prior().passTimeOfFields(found.value());
+                    run.passTimeOfFields(found.value());
                 }
                 shown.add(found);
             }
             view.hold(bytes);
             if (!lock.attempt.isRead()) {
-                ranges.forEach(view.prior()::replaces);
+                ranges.forEach(run::replaces);
             } else if (!ranges.isEmpty() || keys.isEmpty()) { // See LockSet.refreshTimes.
-                view.prior().passTimeOfFields(null);
+                run.passTimeOfFields(null);
             }
             return new ShardReply.Locked(
                     lock.id,
@@ -110,74 +110,70 @@ final class LockedRead implements Operation, Role {
                     0,
                     shown,
                     indexed,
-                    view.prior().nowMicros(),
-                    view.state.lostEnd());
+                    run.nowMicros(),
+                    leader.steps.state().lostEnd());
         };
         LockedRead read = new LockedRead(leader, lock, lock.holder.tenant(), reading, caller);
         lock.showing = read.pending.progress();
         read.start(write);
     }
 
-    private static Stored withValue(WriteView view, byte[] key, Stored found) {
-        view.prior().needThread();
+    private static Stored withValue(StateReader state, RunState run, byte[] key, Stored found) {
+        run.needThread();
         try {
-            return Objects.requireNonNullElse(view.state.keys().key(key, ShardReply.SHORT_BYTES, false), found);
+            return Objects.requireNonNullElse(state.keys().key(key, ShardReply.SHORT_BYTES, false), found);
         } catch (StoreException e) {
             return found; // A run that needs the value learns of the damage.
         }
     }
 
     static void get(ShardLeader leader, HeldLock lock, ShardRequest.Get get, Consumer<ShardReply> caller) {
-        Function<WriteView, ShardReply> reading = view -> {
-            Stored found = read(view, get, -1);
+        Reading reading = (view, run) -> {
+            Stored found = read(leader.steps.state().keys(), run, get, -1);
             if (found != null && found.value() == null && found.length() <= get.lengthMax()) {
                 view.hold(found.length());
-                found = read(view, get, get.lengthMax());
+                found = read(leader.steps.state().keys(), run, get, get.lengthMax());
             }
             return new Entries(found == null ? List.of() : List.of(new Item(get.key(), found)), false);
         };
         new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
     }
 
-    private static @Nullable Stored read(WriteView view, ShardRequest.Get get, int lengthMax) {
-        StoredKeys keys = view.state.keys();
+    private static @Nullable Stored read(StoredKeys keys, RunState run, ShardRequest.Get get, int lengthMax) {
         Function<Boolean, @Nullable Stored> read = resident ->
                 get.isRow() ? keys.row(get.key(), lengthMax, resident) : keys.key(get.key(), lengthMax, resident);
         Stored found = read.apply(true);
         if (found != null && found.isCold()) {
-            view.prior().needThread();
+            run.needThread();
             found = read.apply(false);
         }
         return found;
     }
 
     static void walk(ShardLeader leader, HeldLock lock, ShardRequest.Walk walk, Consumer<ShardReply> caller) {
-        Function<WriteView, ShardReply> reading = view -> {
-            view.prior().needThread();
-            try (StoredCursor rows = view.state.keys().rows(walk.from(), walk.to(), order(walk.descending()), false)) {
-                return page(view, rows, true, walk.itemsMax());
+        Reading reading = (view, run) -> {
+            run.needThread();
+            try (StoredCursor rows =
+                    leader.steps.state().keys().rows(walk.from(), walk.to(), order(walk.descending()), false)) {
+                return page(leader, view, run, rows, true, walk.itemsMax());
             }
         };
         new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
     }
 
     static void check(ShardLeader leader, HeldLock lock, ShardRequest.Check check, Consumer<ShardReply> caller) {
-        Function<WriteView, ShardReply> reading = view -> {
-            UnchangedCheck unchanged = new UnchangedCheck(view.prior());
-            return new ShardReply.Done(
-                    check.questions().stream().takeWhile(unchanged::holds).count());
-        };
+        Reading reading = (view, run) -> new ShardReply.Done(run.countUnchanged(check.questions()));
         new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
     }
 
     static void scan(ShardLeader leader, @Nullable HeldLock lock, ShardRequest.Scan scan, Consumer<ShardReply> caller) {
-        Function<WriteView, ShardReply> reading = view -> {
-            view.prior().needThread();
+        Reading reading = (view, run) -> {
+            run.needThread();
             if (!leader.descriptor().has(scan.range())) { // A later split drops the run.
                 throw WrongShard.failure(leader.descriptor());
             }
-            try (StoredCursor keys = view.state.keys().keys(scan.range(), order(scan.descending()), false)) {
-                return page(view, keys, false, scan.itemsMax());
+            try (StoredCursor keys = leader.steps.state().keys().keys(scan.range(), order(scan.descending()), false)) {
+                return page(leader, view, run, keys, false, scan.itemsMax());
             }
         };
         LockedRead read = new LockedRead(leader, lock, scan.tenant(), reading, caller);
@@ -186,7 +182,7 @@ final class LockedRead implements Operation, Role {
     }
 
     /** A run may keep only twice the largest write, and that can be small. */
-    private static int replyBytes(WriteView view) {
+    private static int replyBytes(KeyView view) {
         return Math.min(ShardReply.VALUES_BYTES, view.limits().writeBytesMax());
     }
 
@@ -198,18 +194,19 @@ final class LockedRead implements Operation, Role {
      * Reads the first items of a cursor. No key in the result has a deadline, since it is judged here. A page ends at
      * a pause, if all nodes know pauses.
      */
-    private static Entries page(WriteView view, StoredCursor cursor, boolean ofRows, int itemsMax) {
+    private static Entries page(
+            ShardLeader leader, KeyView view, RunState run, StoredCursor cursor, boolean ofRows, int itemsMax) {
         List<Item> items = new ArrayList<>();
         long bytes = 0;
         int expired = 0;
-        boolean pauses = view.state.level() >= ClusterLevel.VERSION_0_7;
+        boolean pauses = leader.steps.state().level() >= ClusterLevel.VERSION_0_7;
         if (pauses) {
             cursor.pausing();
         }
-        while (StoredRows.next(cursor, view.prior())) {
+        while (StoredRows.next(cursor, run)) {
             view.spend(1);
             byte[] key = cursor.key();
-            boolean isGone = view.prior().isGone(cursor);
+            boolean isGone = run.isGone(cursor);
             if (cursor.isPause() || (pauses && isGone && ++expired == StoredCursor.PAUSE_KEYS)) {
                 items.add(new Item(key, Stored.PAUSE));
                 return new Entries(items, true);
@@ -259,7 +256,7 @@ final class LockedRead implements Operation, Role {
 
     @Override
     public Result apply(KeyView view) {
-        reply = reading.apply((WriteView) view);
+        reply = reading.read(view, RunState.of(view));
         return Result.of(true);
     }
 
@@ -285,26 +282,23 @@ final class LockedRead implements Operation, Role {
     }
 
     @Override
-    public boolean stopped(RunBudget.Wait wait) {
-        if (wait == RunBudget.Wait.MEMORY) {
+    public boolean stopped(Run.Wait wait) {
+        if (wait == Run.Wait.MEMORY) {
             steps.refuse(pending, leader.lacksMemory());
         }
-        return wait != RunBudget.Wait.MEMORY;
+        return wait != Run.Wait.MEMORY;
     }
 
     /** A repeated message may be read until its lock is prepared. It must let no key expire after that. */
     @Override
     public boolean ran(Run run) {
-        if (!takeTurn() || steps.refuses(pending, steps.logExpiries(run.prior.expiries))) {
+        if (!takeTurn() || !steps.logExpiries(run)) {
             return false;
         }
-        if (run.prior.expiries != null) {
-            run.prior.basis = steps.lastWrite();
-        }
         if (lock != null) {
-            lock.earliestLiveMicros = Math.min(lock.earliestLiveMicros, run.prior.earliestLiveMicros);
+            lock.earliestLiveMicros = Math.min(lock.earliestLiveMicros, run.earliestLiveMicros());
             if ((pinsTime && lock.earliestLiveMicros != Long.MAX_VALUE)
-                    || (run.prior.meetsFields && !lock.attempt.isRead() && leader.losesToFields())) {
+                    || (run.meetsFields() && !lock.attempt.isRead() && leader.losesToFields())) {
                 leader.pinTime(lock, run);
             }
         }

@@ -12,7 +12,6 @@ import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -81,14 +80,14 @@ final class MergeAttempt implements Role, LockSet.Owner {
         this.merge = home.mergeWith(plan.source(), plan.merged());
         this.retired = home.retiredAsTarget(merge, members);
         this.id = coordinator.begin();
-        this.locks = new LockSet(leader.calls, id, Tenant.SYSTEM, steps.memory().node().lockMemory, this);
+        this.locks = new LockSet(leader.calls, id, Tenant.SYSTEM, leader.budgets.limit, this);
         this.command = steps.command(new Write().deleteRange(KeyRange.all()).command(Sender.SYSTEM), _ -> {});
     }
 
     void start() {
         command.take(this);
-        steps.admission().charge(command);
-        steps.waiting().awaitTurn(command);
+        steps.admitAlways(command);
+        steps.awaitTurn(command);
         leader.after(LOCK_MILLIS, () -> {
             if (state == State.LOCKING) {
                 giveUp("a long command uses shard " + merge.target() + " or " + merge.source());
@@ -152,7 +151,7 @@ final class MergeAttempt implements Role, LockSet.Owner {
     @Override
     public void beforeWait(boolean leavesHome) {
         if (leavesHome) {
-            step(() -> steps.waiting().dequeue(command));
+            step(() -> steps.dequeue(command));
         }
     }
 
@@ -160,7 +159,7 @@ final class MergeAttempt implements Role, LockSet.Owner {
     public void enterHome(Runnable then) {
         step(() -> {
             entered = then;
-            steps.waiting().awaitTurn(command);
+            steps.awaitTurn(command);
         });
     }
 
@@ -213,13 +212,11 @@ final class MergeAttempt implements Role, LockSet.Owner {
             return;
         }
         state = State.DECIDING;
-        Proposer log = steps.proposer();
-        WriteBatch nothing = new WriteBatch();
         // No expiry time of this shard exceeds its clock. So the clock is the later of both times, or later still.
         SystemRows rows = frames -> addDecision(expiryMicros == 0 ? frames : new ExpiryTime(nowMicros).addTo(frames));
         steps.dropSlowRuns();
-        log.exceed(locks.revision());
-        steps.propose(command, new Effects(nothing, null, log, command.prepare(log, nothing, rows), null));
+        steps.proposer().exceed(locks.revision());
+        steps.propose(command, rows);
     }
 
     private FrameEncoder addDecision(FrameEncoder frames) {
@@ -237,7 +234,7 @@ final class MergeAttempt implements Role, LockSet.Owner {
 
     @Override
     public void written(PendingCommand write) {
-        StoreException failure = write.failure;
+        StoreException failure = write.failure();
         if (failure != null && !failure.outcomeUnknown()) {
             refused(failure);
             return;
@@ -245,7 +242,7 @@ final class MergeAttempt implements Role, LockSet.Owner {
         state = State.ENDED;
         locks.abandon();
         if (failure == null) {
-            coordinator.committed(id, List.of(merge.source()), write.revision);
+            coordinator.committed(id, List.of(merge.source()), write.revision());
         }
         target.attemptEnded(failure == null ? retired : null, failure);
     }

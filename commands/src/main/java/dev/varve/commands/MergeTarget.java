@@ -421,8 +421,8 @@ final class MergeTarget {
     private void write(Intake next, SystemRows changes, Consumer<@Nullable StoreException> ended) {
         isWriting = true;
         round++;
-        leader.write(frames -> changes.addTo(next.addTo(frames)), Long.MAX_VALUE, write -> {
-            StoreException failure = write.failure;
+        steps.write(frames -> changes.addTo(next.addTo(frames)), Long.MAX_VALUE, write -> {
+            StoreException failure = write.failure();
             isWriting = false;
             if (failure == null || !failure.outcomeUnknown()) {
                 adopt(failure == null ? next : intake);

@@ -189,7 +189,7 @@ final class Overlay {
     void unclaim(PendingCommand command, ArrayDeque<PendingCommand> ready) {
         KeyClaims claims = command.claims;
         if (claims != null) {
-            command.claims = null;
+            command.endClaims();
             claimants.remove(command);
             for (PendingCommand next : claims.blocked) {
                 if (--next.behind == 0) {
@@ -401,7 +401,7 @@ final class Overlay {
             enterQueues(command);
         } else {
             command.earlierScan = earlier;
-            earlier.addBlocked(command);
+            earlier.blocked = PendingCommand.with(earlier.blocked, command);
             command.behind++;
         }
         command.waiting = true;
@@ -427,7 +427,7 @@ final class Overlay {
             enqueue(command, held, queuedOn);
         }
         for (PendingCommand other : rangesAhead(command, named)) {
-            other.addBlocked(command);
+            other.blocked = PendingCommand.with(other.blocked, command);
             command.behind++;
         }
         for (PendingCommand claimant : claimantsAhead(command, named)) {
@@ -538,7 +538,7 @@ final class Overlay {
         command.queuedOn = List.of();
         command.blocked = List.of();
         command.earlierScan = null;
-        command.claims = null;
+        command.endClaims();
     }
 
     /** Removes everything. Returns the commands that were waiting. */

@@ -106,14 +106,13 @@ final class PageWrite implements Role {
         }
         PageWrite write = new PageWrite(leader, requests, ready, failed);
         write.holder.take(write);
-        leader.steps.admission().charge(write.holder);
-        leader.steps.waiting().awaitTurn(write.holder);
+        leader.steps.admitAlways(write.holder);
+        leader.steps.awaitTurn(write.holder);
     }
 
     private void release() {
-        if (holder.waiting) {
-            steps.waiting().dequeue(holder);
-            steps.admission().leave(holder);
+        if (holder.isQueued()) {
+            steps.remove(holder);
         }
     }
 
@@ -124,11 +123,11 @@ final class PageWrite implements Role {
     }
 
     @Override
-    public List<HeldKey> rows() {
-        List<HeldKey> rows = new ArrayList<>();
+    public List<byte[]> rows() {
+        List<byte[]> rows = new ArrayList<>();
         for (byte[] key : requests.keySet()) {
             if (!ClientSlot.hasRow(key)) {
-                liveKeys(key).forEach(live -> rows.add(HeldKey.row(live)));
+                rows.addAll(liveKeys(key));
             }
         }
         return rows;
@@ -140,7 +139,7 @@ final class PageWrite implements Role {
             steps.later(this::translateOnThread);
         } else {
             hasWaited = true;
-            steps.waiting().awaitEnd(holder, steps.lastWrite()); // Then the applied state has the claimed rows.
+            steps.awaitEnd(holder, steps.lastWrite()); // Then the applied state has the claimed rows.
         }
         return false;
     }
@@ -169,7 +168,7 @@ final class PageWrite implements Role {
 
     private void ifHeld(Runnable step) {
         steps.locked(() -> {
-            if (holder.waiting) {
+            if (holder.isQueued()) {
                 step.run();
             }
         });

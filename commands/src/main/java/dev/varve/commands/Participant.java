@@ -23,7 +23,6 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -51,7 +50,7 @@ final class Participant {
     /** A caller that has waited so long for a lock gets a reply, and asks again. So no call takes long. */
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** For so long after a field has expired under a lock, the locks of such hashes take the {@link ExpiryPin}. */
+    /** For so long after a field has expired under a lock, the locks of hashes with deadlines pin the time. */
     private static final long PINNING_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final ShardReply DONE = new ShardReply.Done(0);
@@ -80,8 +79,8 @@ final class Participant {
     Participant(ShardLeader leader) {
         this.leader = leader;
         this.steps = leader.steps;
-        this.limit = steps.memory().node().lockMemory;
-        this.keyMemory = steps.memory().node().lockedKeys;
+        this.limit = leader.budgets.limit;
+        this.keyMemory = leader.budgets.lockedKeys;
     }
 
     // ---- Step 1: lock ----
@@ -101,15 +100,17 @@ final class Participant {
             return;
         } else if (lock == null) {
             lock = newLock(request.attempt(), request.tenant(), request.keys(), request.ranges(), request.waits());
-            if (!request.waits() && steps.overlay().hasWaiting(lock.holder)) {
+            if (!request.waits() && steps.wouldWait(lock.holder)) {
                 reply(caller, new ShardReply.Busy());
                 return;
             } else if (!holdKeys(lock)) {
                 reply(caller, ShardReply.of(leader.lacksMemory()));
                 return;
-            } else if (!steps.admission().enter(lock.holder)) {
+            }
+            StoreException refusal = steps.admit(lock.holder);
+            if (refusal != null) {
                 releaseKeys(lock);
-                reply(caller, ShardReply.of(steps.admission().overloaded(request.tenant())));
+                reply(caller, ShardReply.of(refusal));
                 return;
             }
             enter(lock);
@@ -146,8 +147,8 @@ final class Participant {
     /** Queues the holder of a lock, which is admitted. */
     private void enter(HeldLock lock) {
         locks.put(lock.attempt, lock);
-        steps.waiting().enqueue(lock.holder);
-        lock.state = lock.holder.behind == 0 ? State.HELD : State.WAITING;
+        steps.enqueue(lock.holder);
+        lock.state = lock.holder.isFirst() ? State.HELD : State.WAITING;
         lock.sinceNanos = steps.state().nanos();
         leader.tickLater();
     }
@@ -175,17 +176,12 @@ final class Participant {
     /** Takes the keys that a lock does not have yet, and shows all when their pending writes have ended. */
     private void show(
             HeldLock lock, List<byte[]> keys, List<KeyRange> ranges, boolean readsValues, Consumer<ShardReply> caller) {
-        PendingCommand write = ranges.isEmpty() ? null : steps.lastWrite();
-        for (byte[] key : keys) {
-            HeldKey used = new HeldKey(key);
-            if (!steps.overlay().use(lock.holder, used, true)) {
-                reply(caller, new ShardReply.Busy());
-                return;
-            }
-            lock.add(key);
-            write = PendingCommand.later(write, used.writer);
-        }
-        if (lock.keyBytes > limit.bytesMax()) {
+        ShardSteps.Taken taken = steps.take(lock.holder, keys);
+        keys.subList(0, taken.keys()).forEach(lock::add);
+        PendingCommand write = ranges.isEmpty() ? taken.lastWrite() : steps.lastWrite();
+        if (taken.keys() < keys.size()) {
+            reply(caller, new ShardReply.Busy());
+        } else if (lock.keyBytes > limit.bytesMax()) {
             reply(caller, ShardReply.of(limit.tooLarge()));
         } else if (!holdKeys(lock)) {
             reply(caller, ShardReply.of(leader.lacksMemory()));
@@ -207,15 +203,6 @@ final class Participant {
     private void releaseKeys(HeldLock lock) {
         keyMemory.release(lock.holder.tenant(), lock.chargedBytes);
         lock.chargedBytes = 0;
-    }
-
-    private static ValueMemory.Share share(HeldLock lock) {
-        return Objects.requireNonNull(lock.holder.valueShare);
-    }
-
-    /** Returns the memory of a slice and of its copies. */
-    private static long bytesOf(Slice slice) {
-        return (1L + PendingCommand.LOG_COPIES) * slice.frames().length;
     }
 
     /** Passes a lock to an action if it is valid. Otherwise it replies that the lock is lost. */
@@ -302,7 +289,7 @@ final class Participant {
         try {
             // The home may have more memory. The memory of the keys covers their deadline rows.
             Slices.requireHeap(steps.state(), slice.frames().length - lock.keyBytes, () -> KeepAdvice.GENERAL);
-            if (!steps.memory().tryHold(share(lock), bytesOf(slice))) {
+            if (!steps.tryHoldFrames(lock.holder, slice.frames().length)) {
                 throw leader.lacksMemory();
             }
             row = lock.row(slice).encode();
@@ -319,7 +306,7 @@ final class Participant {
         markPrepared(lock, State.PREPARING, slice, steps.state().revision());
         lock.callers.add(caller);
         byte[] key = PreparedRow.key(lock.attempt);
-        leader.write(
+        steps.write(
                 frames -> frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, key, row),
                 Long.MAX_VALUE,
                 write -> rowWritten(lock, write));
@@ -333,7 +320,7 @@ final class Participant {
         lock.sinceNanos = steps.state().nanos();
         lock.askedNanos = lock.sinceNanos;
         prepared.add(lock);
-        steps.pin().ended(lock.holder); // From now on readers wait for the finish before a key expires.
+        steps.unpinTime(lock.holder); // From now on readers wait for the finish before a key expires.
         if (lock.retired != null) {
             assert freeze == null : leader.broken("a second merge freezes the source", lock.attempt);
             freeze = lock;
@@ -353,14 +340,14 @@ final class Participant {
     }
 
     private void rowWritten(HeldLock lock, PendingCommand write) {
-        StoreException failure = write.failure;
-        ShardReply answer = failure == null ? new ShardReply.Done(write.revision) : ShardReply.of(failure);
+        StoreException failure = write.failure();
+        ShardReply answer = failure == null ? new ShardReply.Done(write.revision()) : ShardReply.of(failure);
         HeldLock.take(lock.callers).forEach(caller -> reply(caller, answer));
         if (lock.state == State.ENDED) {
             return;
         } else if (failure == null) {
             lock.state = State.PREPARED;
-            lock.revision = write.revision;
+            lock.revision = write.revision();
             finishIfDecided(lock);
         } else if (!failure.outcomeUnknown()) {
             lock.mayEnd = true;
@@ -420,8 +407,8 @@ final class Participant {
         lock.state = State.FINISHING;
         steps.proposer().exceed(lock.outcome);
         long earliestMicros = commits ? Slices.earliestMicros(lock.slice) : Long.MAX_VALUE;
-        PendingCommand submitted = leader.write(finish, earliestMicros, write -> finishWritten(lock, write));
-        if (submitted.ended && submitted.failure != null) {
+        PendingCommand submitted = steps.write(finish, earliestMicros, write -> finishWritten(lock, write));
+        if (submitted.failure() != null) {
             lock.state = State.PREPARING; // The next write must not settle it.
         }
     }
@@ -434,7 +421,7 @@ final class Participant {
     }
 
     private void finishWritten(HeldLock lock, PendingCommand write) {
-        StoreException failure = write.failure;
+        StoreException failure = write.failure();
         if (lock.state != State.ENDED && failure == null) {
             leader.decided(retiredBy(lock), null); // Before any command gets the keys.
             lock.mayEnd = true;
@@ -523,7 +510,7 @@ final class Participant {
     }
 
     private void failWaiters(HeldLock lock) {
-        List<PendingCommand> waiters = steps.overlay().waitingFor(lock.holder);
+        List<PendingCommand> waiters = steps.waitingFor(lock.holder);
         if (waiters.isEmpty() && lock.watchers.isEmpty()) {
             return;
         }
@@ -532,7 +519,7 @@ final class Participant {
                 "a key is locked by a write across shards, whose outcome shard " + lock.attempt.home()
                         + " has not reported for more than two seconds; nothing was written. Try again when that shard"
                         + " has a leader (`varve shards list`)");
-        for (; !waiters.isEmpty(); waiters = steps.overlay().waitingFor(lock.holder)) { // A scan lets the next one in.
+        for (; !waiters.isEmpty(); waiters = steps.waitingFor(lock.holder)) { // A scan lets the next one in.
             waiters.forEach(waiter -> steps.refuse(waiter, stalled));
         }
         HeldLock.take(lock.watchers).forEach(watcher -> watcher.accept(stalled));
@@ -542,8 +529,7 @@ final class Participant {
 
     private void end(HeldLock lock) {
         if (lock.state != State.ENDED) {
-            steps.waiting().dequeue(lock.holder);
-            steps.admission().leave(lock.holder);
+            steps.remove(lock.holder);
             ended(lock, null);
         }
     }
@@ -558,7 +544,7 @@ final class Participant {
                 : leader.broken("a prepared lock ends without an outcome", lock.attempt);
         lock.state = State.ENDED;
         locks.remove(lock.attempt, lock);
-        steps.pin().ended(lock.holder);
+        steps.unpinTime(lock.holder);
         freeze = lock == freeze ? null : freeze;
         releaseKeys(lock);
         if (lock.pieces != null) {
@@ -585,10 +571,10 @@ final class Participant {
             PreparedRow row = found.row;
             HeldLock lock = newLock(row.attempt(), Tenant.SYSTEM, row.keys(), row.ranges(), false);
             lock.retired = row.retired();
-            steps.admission().charge(lock.holder);
+            steps.admitAlways(lock.holder);
             keyMemory.charge(Tenant.SYSTEM, lock.keyBytes);
             lock.chargedBytes = lock.keyBytes;
-            steps.memory().charge(share(lock), bytesOf(row.slice()));
+            steps.holdFrames(lock.holder, row.slice().frames().length);
             lock.finishBytes = row.slice().finishBytes();
             steps.proposer().reserve(SpaceClaim.DELETES, lock.finishBytes);
             enter(lock);

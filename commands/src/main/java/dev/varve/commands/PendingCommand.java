@@ -28,10 +28,13 @@ import org.jspecify.annotations.Nullable;
  * effects are proposed, or it is answered without a write, at once or as a follower of the write on which the answer is
  * based.
  *
+ * <p>Each field that changes has one owner, which alone writes it. The fields are grouped by their owners. The public
+ * methods are for a shard; see {@link ShardSteps}.
+ *
  * <p>Thread safety: the sequencer's lock guards everything except the outcome of the write. {@link #completed} writes
  * the outcome once, and {@link #ended} publishes it.
  */
-final class PendingCommand implements WriteCallback {
+public final class PendingCommand implements WriteCallback {
 
     /**
      * An answer that is based on a pending write.
@@ -66,6 +69,23 @@ final class PendingCommand implements WriteCallback {
     /** When the sender gives up at first, on the ticker of the store; or {@link WriteSequencer#NO_DEADLINE}. */
     private final long deadlineNanos;
 
+    /** The row that would remember this request as committed, or null if the command has no name. */
+    final @Nullable RequestRecord note;
+
+    /** When the leader received the command; null if it has no operations. */
+    private final @Nullable Times times;
+
+    /** Whether the command is encoded only when there is memory for its copies. */
+    final boolean huge;
+
+    /** The quotas at the time of the submission. */
+    final QuotaMeters quotas;
+
+    /** That time, on the ticker; 0 if there are no quotas. */
+    final long submittedNanos;
+
+    // ---- Written by this class ----
+
     /** The ranges that this command holds, to delete or to read them. They grow only between its runs. */
     List<KeyRange> ranges;
 
@@ -75,11 +95,12 @@ final class PendingCommand implements WriteCallback {
     /** How many runs have stopped to {@linkplain #claim claim} ranges. */
     int claimStops;
 
-    /** The row that would remember this request as committed, or null if the command has no name. */
-    final @Nullable RequestRecord note;
+    /** The keys that stopped runs have used. */
+    private Set<HeldKey> used = Set.of();
 
-    /** When the leader received the command; null if it has no operations. */
-    private final @Nullable Times times;
+    /** The further keys of a slow run that uses many; null if the command has none. */
+    @Nullable
+    KeyClaims claims;
 
     /** The memory that the command holds for values; null if it is small, and has neither operations nor a role. */
     ValueMemory.@Nullable Share valueShare;
@@ -88,37 +109,70 @@ final class PendingCommand implements WriteCallback {
     @Nullable
     Role role;
 
-    /** Whether the command is encoded only when there is memory for its copies. */
-    final boolean huge;
+    /** The wait that the command's observer was told of; null if there is none. */
+    private WaitObserver.@Nullable Wait observed;
 
-    /** The revision of the table of users that allowed the command. */
-    long usersRevision;
-
-    /** The quotas at the time of the submission. */
-    final QuotaMeters quotas;
-
-    /** That time, on the ticker; 0 if there are no quotas. */
-    final long submittedNanos;
-
-    /** What the {@link QuotaGate} has admitted, or null. */
+    /** Null until it is needed. */
     @Nullable
-    QuotaCharge charge;
+    Progress progress;
 
-    /** What it has yet to admit, while the command waits for that; or null. */
+    /** What the command writes. Before its proposal, only a command without operations may have effects. */
+    private @Nullable Effects effects;
+
+    /** The ranges that the write deletes. */
+    List<KeyRange> deleted = List.of();
+
+    /** Commands that cannot be decided before this write has ended. */
+    List<PendingCommand> waiters = List.of();
+
+    /** Answers that are given when this write is committed. */
+    List<Follower> followers = List.of();
+
+    /** The revision of the write. Valid if {@link #ended} is true and there is no failure. */
+    long revision;
+
+    /** The failure of the write, or null. Valid if {@link #ended} is true. */
     @Nullable
-    QuotaCharge awaitedCharge;
+    StoreException failure;
+
+    volatile boolean ended;
+
+    // ---- Written by the WriteSequencer ----
 
     /** What its thread has looked up for a run at its entry; null afterwards. */
     @Nullable
     StoredKeys earlyKeys;
 
-    // ---- While the command waits ----
+    /**
+     * True if the write ended on a thread that held the lock. That thread must not call the callback before it releases
+     * the lock.
+     */
+    boolean answerDue;
+
+    // ---- Written by the Decider ----
+
+    /** How many runs were started. */
+    int runs;
+
+    /** Whether a slow run was dropped because one of its keys had expired meanwhile. */
+    boolean expiredDuringRun;
+
+    /** The epoch of the request table in which this command was proposed. */
+    int epoch;
+
+    /** Position in the order of proposals, starting at 1; 0 if not proposed yet. */
+    long sequence;
+
+    /** Whether its write deletes rows that no head owns. */
+    boolean dropsRows;
+
+    /** Whether the write has ended, and its waiters and followers were served. */
+    boolean released;
+
+    // ---- Written by the Overlay ----
 
     /** Whether the command is queued on its keys. Threads that prefetch keys read it without the lock. */
     volatile boolean waiting;
-
-    /** The keys that stopped runs have used. */
-    private Set<HeldKey> used = Set.of();
 
     /** The keys on which the command is queued; empty if it is not waiting. */
     List<HeldKey> queuedOn = List.of();
@@ -130,28 +184,31 @@ final class PendingCommand implements WriteCallback {
     @Nullable
     PendingCommand earlierScan;
 
-    /** The further keys of a slow run that uses many; null if the command has none. */
-    @Nullable
-    KeyClaims claims;
-
     /** The number of commands ahead of this one: on its keys, or because of their ranges or claims. */
     int behind;
 
-    /** The wait that the command's observer was told of; null if there is none. */
-    private WaitObserver.@Nullable Wait observed;
+    /** Whether the write is in the overlay, or was until its epoch ended. */
+    boolean inOverlay;
 
-    /** Null until it is needed. */
+    /** The keys of the overlay that this write sets. */
+    HeldKey[] written = NONE;
+
+    // ---- Written by the QuotaGate ----
+
+    /** What the {@link QuotaGate} has admitted, or null. */
     @Nullable
-    Progress progress;
+    QuotaCharge charge;
 
-    /** The seed of the random numbers of all its runs; 0 until a run needs it. */
-    volatile long seed;
+    /** What it has yet to admit, while the command waits for that; or null. */
+    @Nullable
+    QuotaCharge awaitedCharge;
 
-    /** How many runs were started. */
-    int runs;
+    // ---- Written by the UserBarrier ----
 
-    /** Whether a slow run was dropped because one of its keys had expired meanwhile. */
-    boolean expiredDuringRun;
+    /** The revision of the table of users that allowed the command. */
+    long usersRevision;
+
+    // ---- Written by the RunMemory ----
 
     /** The share of the read pool for its further runs, once one of them has needed pieces. */
     @Nullable
@@ -160,52 +217,10 @@ final class PendingCommand implements WriteCallback {
     /** The index of the operation that has needed them. */
     int largeOperation;
 
-    // ---- As a write ----
+    // ---- Written by the WriteView ----
 
-    /** What the command writes. Before its proposal, only a command without operations may have effects. */
-    private @Nullable Effects effects;
-
-    /** The ranges that the write deletes. */
-    List<KeyRange> deleted = List.of();
-
-    /** The epoch of the request table in which this command was proposed. */
-    int epoch;
-
-    /** Position in the order of proposals, starting at 1; 0 if not proposed yet. */
-    long sequence;
-
-    /** Whether the write is in the overlay, or was until its epoch ended. */
-    boolean inOverlay;
-
-    /** Whether its write deletes rows that no head owns. */
-    boolean dropsRows;
-
-    /** The keys of the overlay that this write sets. */
-    HeldKey[] written = NONE;
-
-    /** Commands that cannot be decided before this write has ended. */
-    List<PendingCommand> waiters = List.of();
-
-    /** Answers that are given when this write is committed. */
-    List<Follower> followers = List.of();
-
-    /** Whether the write has ended, and its waiters and followers were served. */
-    boolean released;
-
-    /**
-     * True if the write ended on a thread that held the lock. That thread must not call the callback before it releases
-     * the lock.
-     */
-    boolean answerDue;
-
-    /** The revision of the write. Valid if {@link #ended} is true and there is no failure. */
-    long revision;
-
-    /** The failure of the write, or null. Valid if {@link #ended} is true. */
-    @Nullable
-    StoreException failure;
-
-    volatile boolean ended;
+    /** The seed of the random numbers of all its runs; 0 until a run needs it. */
+    volatile long seed;
 
     /**
      * @param crowded see {@link Admission#isCrowded}
@@ -243,8 +258,53 @@ final class PendingCommand implements WriteCallback {
         }
     }
 
+    /** Returns what was submitted. */
+    public Command command() {
+        return command;
+    }
+
+    /** Returns null for an ordinary command. */
+    public @Nullable Role role() {
+        return role;
+    }
+
+    /** Returns the ranges that the command holds, to delete or to read them. */
+    public List<KeyRange> ranges() {
+        return ranges;
+    }
+
+    /** Returns how many runs were started. */
+    public int runs() {
+        return runs;
+    }
+
+    /** Returns whether the command is queued on its keys. */
+    public boolean isQueued() {
+        return waiting;
+    }
+
+    /** Returns whether no command is ahead of this queued one. */
+    public boolean isFirst() {
+        return behind == 0;
+    }
+
+    /** Returns whether the write of the command has been proposed. */
+    public boolean isProposed() {
+        return sequence != 0;
+    }
+
+    /** Returns the revision of a write that is committed. */
+    public long revision() {
+        return revision;
+    }
+
+    /** Returns why the write has failed; null if it is committed or has not ended. */
+    public @Nullable StoreException failure() {
+        return ended ? failure : null;
+    }
+
     /** Whose share of memory and threads the command uses. */
-    Tenant tenant() {
+    public Tenant tenant() {
         return command.sender().tenant();
     }
 
@@ -258,28 +318,39 @@ final class PendingCommand implements WriteCallback {
                         "the write has waited for other commands until its deadline; nothing was written");
     }
 
-    boolean isLateAt(long nanos) {
+    /** Returns whether the deadline has passed at a time of the ticker. */
+    public boolean isLateAt(long nanos) {
         return nanosLeftAt(nanos) < 0;
     }
 
     /** Returns the time until the deadline, or {@link Long#MAX_VALUE} if there is none. */
-    long nanosLeftAt(long nanos) {
+    public long nanosLeftAt(long nanos) {
         return deadlineNanos == WriteSequencer.NO_DEADLINE
                 ? Long.MAX_VALUE
                 : command.deadlineNanos(deadlineNanos) - nanos;
     }
 
     /** Must first be called under the sequencer's lock. */
-    Progress progress() {
+    public Progress progress() {
         progress = progress == null ? new Progress() : progress;
         return progress;
     }
 
     /** Gives the command a role, for which it may need memory. */
-    void take(Role part) {
+    public void take(Role part) {
         role = part;
         valueShare = valueShare == null ? new ValueMemory.Share(tenant()) : valueShare;
         valueShare.isParticipant = part.servesAttempt();
+    }
+
+    /** Gives a write a role that only learns of its end, and needs no memory. */
+    void watch(Consumer<PendingCommand> listener) {
+        role = new Role() {
+            @Override
+            public void written(PendingCommand write) {
+                listener.accept(write);
+            }
+        };
     }
 
     /** See {@link Role#owner}. */
@@ -293,7 +364,7 @@ final class PendingCommand implements WriteCallback {
     }
 
     /** Returns whether the command names no foreign key, and has not tried to delete or scan one. */
-    boolean liesIn(Descriptor shard) {
+    public boolean liesIn(Descriptor shard) {
         return command.liesIn(shard) && (ranges.isEmpty() || ranges.stream().allMatch(shard::has));
     }
 
@@ -302,7 +373,7 @@ final class PendingCommand implements WriteCallback {
     }
 
     /** Returns whether the command sets or deletes single keys, whatever they hold. */
-    boolean isPlain() {
+    public boolean isPlain() {
         return !hasOperations() && command.conditions().isEmpty() && ranges.isEmpty();
     }
 
@@ -317,7 +388,7 @@ final class PendingCommand implements WriteCallback {
     }
 
     /** Tells the observer what the command waits for from now on; null for nothing. */
-    void waitsFor(WaitObserver.@Nullable Wait wait) {
+    public void waitsFor(WaitObserver.@Nullable Wait wait) {
         WaitObserver observer = wait == observed ? null : command.observer();
         if (observer != null) {
             if (observed != null) {
@@ -347,7 +418,7 @@ final class PendingCommand implements WriteCallback {
     List<HeldKey> keys() {
         List<HeldKey> keys = new ArrayList<>(rows());
         if (role != null) {
-            keys.addAll(role.rows());
+            role.rows().forEach(row -> keys.add(HeldKey.row(row)));
         }
         command.keys().forEach(key -> keys.add(new HeldKey(key)));
         used.forEach(key -> keys.add(new HeldKey(key.key)));
@@ -355,7 +426,7 @@ final class PendingCommand implements WriteCallback {
     }
 
     /** Returns the users' keys that the command names or has used, some perhaps twice. */
-    List<byte[]> userKeys() {
+    public List<byte[]> userKeys() {
         List<byte[]> keys = command.keys();
         used.forEach(key -> keys.add(key.key));
         return keys;
@@ -384,6 +455,17 @@ final class PendingCommand implements WriteCallback {
     void claim(List<KeyRange> read) {
         claimStops++;
         ranges = Stream.concat(ranges.stream(), read.stream()).toList();
+    }
+
+    /** Lets a slow run claim further keys. The {@link Overlay} ends the claims. */
+    KeyClaims beginClaims(long hashSeed) {
+        KeyClaims begun = new KeyClaims(hashSeed);
+        claims = begun;
+        return begun;
+    }
+
+    void endClaims() {
+        claims = null;
     }
 
     // ---- Effects ----
@@ -431,7 +513,7 @@ final class PendingCommand implements WriteCallback {
     }
 
     /** Returns the outcome of a write that has ended. */
-    Outcome outcome() {
+    public Outcome outcome() {
         return failure == null ? effects().outcome(revision) : new Outcome.Failed(failure);
     }
 
@@ -439,15 +521,12 @@ final class PendingCommand implements WriteCallback {
         waiters = with(waiters, waiter);
     }
 
-    void addBlocked(PendingCommand command) {
-        blocked = with(blocked, command);
-    }
-
     void addFollower(Follower follower) {
         followers = with(followers, follower);
     }
 
-    private static <T> List<T> with(List<T> list, T element) {
+    /** Adds an element to a list that may be the immutable empty one. Returns the list to keep. */
+    static <T> List<T> with(List<T> list, T element) {
         List<T> longer = list.isEmpty() ? new ArrayList<>(2) : list;
         longer.add(element);
         return longer;

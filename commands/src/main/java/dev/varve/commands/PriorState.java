@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.Run.Wait;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.Generation;
@@ -9,6 +10,7 @@ import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.operations.ScanLimit;
+import dev.varve.commands.operations.UnchangedSince;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
@@ -219,9 +221,8 @@ final class PriorState extends RunMemory {
         }
         needThread();
         if (claims == null) {
-            claims = new KeyClaims(state.random().nextLong());
+            claims = command.beginClaims(state.random().nextLong());
             keptKeys = new HashMap<>();
-            command.claims = claims;
         }
         long claimsMax = 2L * state.limits().writeBytesMax() / USED_KEY_BYTES;
         if (claims.size() >= claimsMax && !grows()) {
@@ -377,8 +378,8 @@ final class PriorState extends RunMemory {
         }
     }
 
-    /** Notes that the run deletes a range. Of its overdue keys, as many expire first as fit into one write. */
-    void replaces(KeyRange range) {
+    @Override
+    public void replaces(KeyRange range) {
         long earliest = host.expiry().earliestMicros();
         if (!mayHavePassed(earliest)) {
             return;
@@ -447,8 +448,8 @@ final class PriorState extends RunMemory {
         return earliestMicros != Long.MAX_VALUE && earliestMicros <= nowMicros();
     }
 
-    /** Returns whether a committed key that a scan has met has expired. */
-    boolean isGone(StoredCursor at) {
+    @Override
+    public boolean isGone(StoredCursor at) {
         byte[] key = at.key();
         long deadlineMicros = at.deadlineMicros();
         if (deadlineMicros == 0) {
@@ -489,8 +490,8 @@ final class PriorState extends RunMemory {
         return key.writer != null ? key.isIndexed : isIndexed(keysWith(key), key.key, key.deadlineMicros);
     }
 
-    /** The same for a result of {@link #show}. */
-    boolean isIndexed(byte[] key, Stored shown) {
+    @Override
+    public boolean isIndexed(byte[] key, Stored shown) {
         return shown.deadlineMicros() != 0 && !shown.isHead() && isIndexed(state.keys(), key, shown.deadlineMicros());
     }
 
@@ -505,8 +506,8 @@ final class PriorState extends RunMemory {
         return Objects.requireNonNull(found);
     }
 
-    /** Returns the time by which the run judges deadlines. */
-    long nowMicros() {
+    @Override
+    public long nowMicros() {
         if (nowMicros == 0) {
             nowMicros = state.clusterMicros();
         }
@@ -533,8 +534,8 @@ final class PriorState extends RunMemory {
         return true;
     }
 
-    /** Lets the deadlines up to now pass, if a hash may have an overdue field. Null stands for any hash. */
-    void passTimeOfFields(byte @Nullable [] head) {
+    @Override
+    public void passTimeOfFields(byte @Nullable [] head) {
         long dueMicros = Math.max(1, host.expiry().earliestMicros()); // A new leader reports 0, which is not "never".
         try {
             dueMicros = head == null ? dueMicros : Head.decode(head).fieldsDueMicros();
@@ -702,6 +703,16 @@ final class PriorState extends RunMemory {
         hold(readBytes);
     }
 
+    @Override
+    public void holdForeignKeys() {
+        hold(readBytes);
+    }
+
+    @Override
+    public long countUnchanged(List<UnchangedSince> questions) {
+        return questions.stream().takeWhile(new UnchangedCheck(this)::holds).count();
+    }
+
     /**
      * Notes that the run publishes. With shards, the name of the channel counts as a key. So its shard gets the
      * message, behind those of writes across shards that have been answered, but have not finished there.
@@ -722,14 +733,8 @@ final class PriorState extends RunMemory {
         return foreign == null ? state.keys().keys(part, Order.ASCENDING, false) : foreign.scan(part, state.keys());
     }
 
-    /**
-     * Returns a key for the lock of another node, and lets it expire if its deadline has passed. The result is null if
-     * the key is absent, and {@link Stored#COLD} if it cannot be read.
-     *
-     * @param lengthMax the result has a value up to this length, if that is in memory
-     */
-    @Nullable
-    Stored show(byte[] name, int lengthMax) {
+    @Override
+    public @Nullable Stored show(byte[] name, int lengthMax) {
         Key key = new Key(name);
         try {
             read(key, Need.VERSION);

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread safety: the sequencer's lock guards the state of a command that waits, and a slow run owns its own.
  */
-final class Progress {
+public final class Progress {
 
     /** The least time between two calls of {@link #spread}. */
     static final long SPREAD_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -50,6 +50,8 @@ final class Progress {
     volatile State state = State.OTHER;
     private volatile long nanos = NEVER;
 
+    Progress() {}
+
     /**
      * Notes that the run has advanced. Returns true if it had not for a while, so that its sender may be about to time
      * out.
@@ -65,13 +67,13 @@ final class Progress {
     }
 
     /** Returns how long ago the command has advanced, or {@code never}. */
-    int idleMillis(long nowNanos, int never) {
+    public int idleMillis(long nowNanos, int never) {
         long latest = nanos;
         return latest == NEVER ? never : Math.clamp(TimeUnit.NANOSECONDS.toMillis(nowNanos - latest), 0, never);
     }
 
     /** Notes that work in another shard, for which the command waits, has advanced so long ago. Returns when. */
-    long advancedBefore(long nowNanos, int idleMillis) {
+    public long advancedBefore(long nowNanos, int idleMillis) {
         long then = nowNanos - TimeUnit.MILLISECONDS.toNanos(idleMillis);
         inherit(then);
         return then;

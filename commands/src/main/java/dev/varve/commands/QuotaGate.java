@@ -74,7 +74,7 @@ final class QuotaGate {
 
     private void await(PendingCommand pending, QuotaCharge charge) {
         if (pending.role != null) {
-            var _ = pending.role.stopped(RunBudget.Wait.MEMORY); // A spanning write ends its attempt.
+            var _ = pending.role.stopped(Run.Wait.MEMORY); // A spanning write ends its attempt.
         }
         memory.reduce(pending, 0);
         decider.waiting.enqueue(pending);

@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.NavigableMap;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
@@ -58,7 +57,7 @@ final class ReceivedPieces {
     private void take(ShardRequest.Piece piece, Consumer<ShardReply> caller) {
         if (piece.number() <= committed) {
             if (leader.has(PlantedBug.LATE_PIECE)) {
-                leader.write(piece.rows()::addTo, Long.MAX_VALUE, _ -> {});
+                steps.write(piece.rows()::addTo, Long.MAX_VALUE, _ -> {});
             }
             reply(caller, DONE);
         } else if (piece.number() > committed + 1) {
@@ -75,8 +74,7 @@ final class ReceivedPieces {
         int bytes = rows.frames().length;
         try {
             Generation generation = generationOf(rows);
-            ValueMemory.Share share = Objects.requireNonNull(lock.holder.valueShare);
-            if (!steps.memory().tryHold(share, (1L + PendingCommand.LOG_COPIES) * bytes)) {
+            if (!steps.tryHoldFrames(lock.holder, bytes)) {
                 throw leader.lacksMemory();
             }
             log.reserve(SpaceClaim.DATA, bytes);
@@ -88,7 +86,7 @@ final class ReceivedPieces {
             return;
         }
         callers.add(caller);
-        leader.write(rows::addTo, Long.MAX_VALUE, this::written);
+        steps.write(rows::addTo, Long.MAX_VALUE, this::written);
         log.release(bytes); // The log counts the piece by now.
     }
 
@@ -121,7 +119,7 @@ final class ReceivedPieces {
 
     /** After an unknown outcome the piece may be written twice. That is harmless, since no other lies between. */
     private void written(PendingCommand write) {
-        StoreException failure = write.failure;
+        StoreException failure = write.failure();
         committed += failure == null ? 1 : 0;
         ShardReply answer = failure == null ? DONE : ShardReply.of(failure);
         HeldLock.take(callers).forEach(caller -> reply(caller, answer));
@@ -129,10 +127,7 @@ final class ReceivedPieces {
 
     /** Called when the lock has ended. The sweeper deletes the generations that no head names. */
     void unlocked() {
-        steps.sweeper().sweepSoon(List.copyOf(generations.values()));
-        if (generations.size() > GENERATIONS_MAX) {
-            steps.sweeper().sweepNow();
-        }
+        steps.sweep(List.copyOf(generations.values()), generations.size() > GENERATIONS_MAX);
     }
 
     private void reply(Consumer<ShardReply> caller, ShardReply answer) {

@@ -28,19 +28,21 @@ final class RemoteAccess implements ForeignKeys {
 
     private final Descriptor home;
     private final ShardLeader leader;
-    private final PriorState prior;
+    private final PendingCommand pending;
+    private final RunState run;
     private final @Nullable LockSet locks;
     private final @Nullable RemoteKeys remote;
 
-    RemoteAccess(ShardLeader leader, PriorState prior, @Nullable LockSet locks) {
+    RemoteAccess(ShardLeader leader, PendingCommand pending, RunState run, @Nullable LockSet locks) {
         this.home = leader.descriptor();
         this.leader = leader;
-        this.prior = prior;
+        this.pending = pending;
+        this.run = run;
         this.locks = locks;
         this.remote = locks == null
                 ? null
                 : new RemoteKeys(locks, _ -> {
-                    throw prior.stop(RunBudget.Wait.SHARD);
+                    throw run.stopForLocks();
                 });
     }
 
@@ -71,7 +73,7 @@ final class RemoteAccess implements ForeignKeys {
 
     private RemoteKeys remote() {
         if (remote == null) {
-            throw prior.stop(RunBudget.Wait.SHARD);
+            throw run.stopForLocks();
         }
         return remote;
     }
@@ -105,9 +107,7 @@ final class RemoteAccess implements ForeignKeys {
 
     @Override
     public StoredCursor scan(KeyRange part, StoredKeys own) {
-        return home.has(part)
-                ? own.keys(part, Order.ASCENDING, false)
-                : remote().scan(part, () -> prior.hold(prior.readBytes));
+        return home.has(part) ? own.keys(part, Order.ASCENDING, false) : remote().scan(part, run::holdForeignKeys);
     }
 
     @Override
@@ -117,7 +117,7 @@ final class RemoteAccess implements ForeignKeys {
 
     @Override
     public long wholeBytesMax() {
-        return Math.min(Slices.heapBytesMax(prior.state), WHOLE_BYTES_MAX);
+        return Math.min(Slices.heapBytesMax(leader.steps.state()), WHOLE_BYTES_MAX);
     }
 
     @Override
@@ -128,18 +128,18 @@ final class RemoteAccess implements ForeignKeys {
     @Override
     public void writePiece(byte[] key, WriteBatch rows) {
         Slice slice = Slice.of(leader.steps.proposer().encode(rows), false);
-        prior.beforeDisk();
+        run.beforeDisk();
         Setback setback = Objects.requireNonNull(locks)
                 .sentPieces()
-                .send(key, slice, () -> prior.command.ifLate(prior.state) != null);
-        var _ = prior.afterWait();
+                .send(key, slice, () -> pending.isLateAt(leader.steps.state().nanos()));
+        var _ = run.afterWait();
         if (setback != null) {
-            throw prior.stop(RunBudget.Wait.SHARD);
+            throw run.stopForLocks();
         }
     }
 
     @Override
     public StoreException tooLarge(String verb, long bytes, long bytesMax) {
-        return Slices.tooLarge(verb, bytes, bytesMax, KeepAdvice.of(prior.command, Objects.requireNonNull(locks)));
+        return Slices.tooLarge(verb, bytes, bytesMax, KeepAdvice.of(pending, Objects.requireNonNull(locks)));
     }
 }

@@ -97,17 +97,17 @@ public record RequestRecord(
     }
 
     /** Returns whether a key of the system keyspace is that of such a row. */
-    static boolean isRow(byte[] key) {
+    public static boolean isRow(byte[] key) {
         return key.length >= NAME_OFFSET && key[0] == TABLE;
     }
 
     /** Returns the keys of the generations that lookups search at a time, and of all later ones. */
-    static KeyRange liveRows(long timeMicros) {
+    public static KeyRange liveRows(long timeMicros) {
         return new KeyRange(bound(Math.max(0, generation(timeMicros) - 1), 0), new byte[] {TABLE + 1});
     }
 
     /** Returns the key that a row would have in another generation. */
-    static byte[] movedTo(byte[] key, long generation) {
+    public static byte[] movedTo(byte[] key, long generation) {
         return ByteBuffer.wrap(key.clone()).putInt(1, (int) generation).array();
     }
 
@@ -117,7 +117,7 @@ public record RequestRecord(
     }
 
     /** Returns whether a value replaces another one of the same row. Only a node's higher number does. */
-    static boolean replaces(byte[] key, byte[] value, byte[] existing) {
+    public static boolean replaces(byte[] key, byte[] value, byte[] existing) {
         return origin(key) == RequestId.Origin.NODE
                 && Arrays.compareUnsigned(decode(value).mark, decode(existing).mark) > 0;
     }

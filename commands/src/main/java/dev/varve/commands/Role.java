@@ -8,15 +8,15 @@ import java.util.concurrent.Executor;
  * Makes a {@link PendingCommand} a part of the protocol between shards, such as a lock or a spanning write. The
  * sequencer asks the role at each step of the command, under its lock. An ordinary command has no role.
  */
-interface Role {
+public interface Role {
 
     /** The command is first on all its keys. Returns whether the sequencer decides it as usual. */
     default boolean takeTurn() {
         return true;
     }
 
-    /** Returns new objects for the rows of the system on which the command queues besides its keys. */
-    default List<HeldKey> rows() {
+    /** Returns the keys of the rows of the system on which the command queues besides its keys. */
+    default List<byte[]> rows() {
         return List.of();
     }
 
@@ -41,7 +41,7 @@ interface Role {
     }
 
     /** A run has stopped. Returns whether the command waits as usual. */
-    default boolean stopped(RunBudget.Wait wait) {
+    default boolean stopped(Run.Wait wait) {
         return true;
     }
 

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One thread at a time uses a run, and the sequencer's lock hands it over.
  */
-final class Run {
+public final class Run {
 
     /** The bytes that a result needs in a message, besides its value. */
     private static final int RESULT_BYTES = 14;
@@ -36,6 +36,22 @@ final class Run {
 
     /** The results of a forwarded command are copied into a message, and then into its frame. */
     private static final int RESULT_COPIES = 2;
+
+    /** For what a stopped command waits. */
+    public enum Wait {
+        /** Its turn: another command is queued on a key that the run uses, or the run needs a further range. */
+        TURN,
+        /** The commit of a pending write, which gives it its revision and shows it to scans. */
+        COMMIT,
+        /** The disk: the run has missed something in memory. */
+        DISK,
+        /** A thread of the read pool: the run may need the disk, or has spent its budget. */
+        THREAD,
+        /** Memory for its values. */
+        MEMORY,
+        /** Locks in other shards: the run has met a foreign key, and has none or has lost them. */
+        SHARD
+    }
 
     final PendingCommand pending;
     final PriorState prior;
@@ -138,6 +154,38 @@ final class Run {
 
     void fail(StoreException failure) {
         answer = new Outcome.Failed(failure);
+    }
+
+    // ---- For a role, when the run has ended ----
+
+    /** Returns whether the run has a write to propose. */
+    public boolean writes() {
+        return effects != null;
+    }
+
+    /** Returns whether the run has read a pending write, or has taken a deadline as passed. */
+    public boolean dependsOnLog() {
+        return prior.basis != null || prior.latestExpiredMicros > 0;
+    }
+
+    /** Returns the time by which the run has judged deadlines. */
+    public long nowMicros() {
+        return prior.nowMicros();
+    }
+
+    /** Returns the earliest deadline in this shard that the run has taken as not passed, or the largest number. */
+    public long earliestLiveMicros() {
+        return prior.earliestLiveMicros;
+    }
+
+    /** Like {@link #earliestLiveMicros}, for the fields of hashes in other shards. */
+    public long foreignLiveMicros() {
+        return prior.foreignLiveMicros;
+    }
+
+    /** Returns whether the run has shown a hash whose fields may have deadlines. */
+    public boolean meetsFields() {
+        return prior.meetsFields;
     }
 
     // ---- The name ----

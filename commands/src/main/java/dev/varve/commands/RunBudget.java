@@ -1,6 +1,6 @@
 package dev.varve.commands;
 
-import dev.varve.commands.collections.ReadCosts;
+import dev.varve.commands.Run.Wait;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * steps, and fails a slow run that takes too long. It is a superclass of {@link PriorState}, so that a write allocates
  * no object for it. Not thread-safe.
  */
-abstract class RunBudget implements ReadCosts {
+abstract class RunBudget implements RunState {
 
     /** Copying or encoding so many bytes takes about as long as a read from memory, which is one step. */
     private static final int STEP_BYTES = 256;
@@ -25,22 +25,6 @@ abstract class RunBudget implements ReadCosts {
 
     /** A slow run reads the clock after so many steps. */
     private static final int CLOCK_STEPS = 10_000;
-
-    /** For what a stopped command waits. */
-    enum Wait {
-        /** Its turn: another command is queued on a key that the run uses, or the run needs a further range. */
-        TURN,
-        /** The commit of a pending write, which gives it its revision and shows it to scans. */
-        COMMIT,
-        /** The disk: the run has missed something in memory. */
-        DISK,
-        /** A thread of the read pool: the run may need the disk, or has spent its budget. */
-        THREAD,
-        /** Memory for its values. */
-        MEMORY,
-        /** Locks in other shards: the run has met a foreign key, and has none or has lost them. */
-        SHARD
-    }
 
     /** What a run needs from the sequencer. */
     interface Host {
@@ -128,6 +112,11 @@ abstract class RunBudget implements ReadCosts {
         return new Stop();
     }
 
+    @Override
+    public Error stopForLocks() {
+        return stop(Wait.SHARD);
+    }
+
     /** Returns the error that ends the run with a failure. */
     Stop abort(StoreException reason) {
         failure = reason;
@@ -154,8 +143,8 @@ abstract class RunBudget implements ReadCosts {
         host.progressed(command, afterWait());
     }
 
-    /** Ends a wait that began with {@link #beforeDisk}, which may have brought no progress. Returns the time. */
-    long afterWait() {
+    @Override
+    public long afterWait() {
         long now = state.nanos();
         diskNanos += now - diskSinceNanos;
         WaitObserver observer = command.command.observer();

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.Run.Wait;
 import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyView;

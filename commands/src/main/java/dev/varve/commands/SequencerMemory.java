@@ -1,7 +1,6 @@
 package dev.varve.commands;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.memory.Allocator;
@@ -65,13 +64,10 @@ public final class SequencerMemory {
      */
     final FairBudget participants;
 
-    final LockMemory lockMemory;
+    /** See {@link #addKeyBudget}. */
+    private final List<FairBudget> keyBudgets = new CopyOnWriteArrayList<>();
 
-    /** For the keys of spanning writes in their homes: see {@link HomeMemory}. */
-    final FairBudget homeKeys;
-
-    /** For the keys of participants' locks. Nobody waits for it, and the homes on this node cannot use it up. */
-    final FairBudget lockedKeys;
+    private final long heapBytes;
 
     /** See {@link Admission#isCrowded}. */
     volatile boolean crowded;
@@ -118,15 +114,20 @@ public final class SequencerMemory {
                 state.limits().hasLargeValues() ? 2L * state.limits().usedBytesMax() : 0;
         this.large =
                 new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, largeValueBytes, ValueMemory.LARGE_BYTES_MAX), 0);
-        this.lockMemory = LockMemory.ofHeap(state.heapBytes());
         this.allocator = state.allocator();
-        this.homeKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.OBJECT);
-        this.lockedKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.OBJECT);
+        this.heapBytes = state.heapBytes();
     }
 
-    /** The largest command fits beside some small ones. */
-    private static FairBudget keyBudget(long commandBytes) {
-        return new FairBudget(commandBytes + commandBytes / 8, commandBytes / 8);
+    /** Returns the heap from which these budgets are taken. */
+    public long heapBytes() {
+        return heapBytes;
+    }
+
+    /** Returns a new budget for the keys that commands lock. Its memory counts as part of the commands in flight. */
+    public FairBudget addKeyBudget(long capacityBytes, long reserveBytes) {
+        FairBudget budget = new FairBudget(capacityBytes, reserveBytes).chargeTo(allocator, Purpose.OBJECT);
+        keyBudgets.add(budget);
+        return budget;
     }
 
     /** Returns the bytes of the commands in flight and of their values, in all sequencers. */
@@ -136,7 +137,11 @@ public final class SequencerMemory {
 
     /** Returns the memory of values, and of the keys that are locked for commands across shards. */
     long valueBytes() {
-        return values.used() + large.used() + participants.used() + homeKeys.used() + lockedKeys.used();
+        long used = values.used() + large.used() + participants.used();
+        for (int i = 0; i < keyBudgets.size(); i++) {
+            used += keyBudgets.get(i).used();
+        }
+        return used;
     }
 
     void join(Consumer<Progress.Runs> sequencer) {

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The calls of a {@link WriteSequencer} to the shard that it serves. The shard acts in return through
  * {@link ShardSteps}. The sequencer holds its lock, unless a method says otherwise.
  */
-interface ShardHooks {
+public interface ShardHooks {
 
     /** Returns the range of the shard. Needs no lock. */
     Descriptor descriptor();
@@ -25,7 +25,7 @@ interface ShardHooks {
 
     /** Returns a new run's access to other shards, or null if there are none. */
     @Nullable
-    ForeignKeys foreignKeys(PendingCommand pending, PriorState run);
+    ForeignKeys foreignKeys(PendingCommand pending, RunState run);
 
     /** The run of an ordinary command has stopped at a foreign key. */
     void span(PendingCommand pending);

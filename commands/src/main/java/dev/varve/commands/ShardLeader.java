@@ -15,16 +15,12 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +34,6 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The public methods are thread-safe, and never block. The sequencer's lock guards everything else.
  */
-@SuppressWarnings("exports") // Only the sequencer calls the hooks.
 public final class ShardLeader implements ShardHooks {
 
     /** The pause between two checks for timed tasks. */
@@ -76,6 +71,8 @@ public final class ShardLeader implements ShardHooks {
     /** The share of the {@linkplain ShardCalls#waitingThreads waiting threads} for the runs of spanning writes. */
     final ThreadShare runs;
 
+    final LockBudgets budgets;
+
     private final Group group;
     private final Coordinator coordinator;
     private final Participant participant;
@@ -108,12 +105,14 @@ public final class ShardLeader implements ShardHooks {
     @Nullable
     PlantedBug bug;
 
-    private ShardLeader(int id, ShardSteps steps, ShardCalls calls, Group group, ThreadShare runs) {
+    private ShardLeader(
+            int id, ShardSteps steps, ShardCalls calls, Group group, ThreadShare runs, LockBudgets budgets) {
         this.id = id;
         this.steps = steps;
         this.calls = calls;
         this.group = group;
         this.runs = runs;
+        this.budgets = budgets;
         this.coordinator = new Coordinator(this);
         this.participant = new Participant(this);
         this.merges = new Merges(this, coordinator, participant);
@@ -125,8 +124,9 @@ public final class ShardLeader implements ShardHooks {
      *
      * @param runs the node's share of the pool for spanning writes. It must leave threads for their remote reads
      */
-    public static ShardLeader of(WriteSequencer sequencer, int id, ShardCalls calls, Group group, ThreadShare runs) {
-        return sequencer.shard(steps -> new ShardLeader(id, steps, calls, group, runs));
+    public static ShardLeader of(
+            WriteSequencer sequencer, int id, ShardCalls calls, Group group, ThreadShare runs, LockBudgets budgets) {
+        return sequencer.shard(steps -> new ShardLeader(id, steps, calls, group, runs, budgets));
     }
 
     // ---- For other nodes and jobs ----
@@ -205,13 +205,14 @@ public final class ShardLeader implements ShardHooks {
         } else {
             Raise next = new Raise(floor, new ArrayList<>(List.of(caller)));
             raise = next;
-            submit(write -> steps.proposer().raise(floor, write), Long.MAX_VALUE, write -> raised(next, write));
+            steps.raise(floor, write -> raised(next, write));
         }
     }
 
     private void raised(Raise ended, PendingCommand write) {
         raise = ended.equals(raise) ? null : raise;
-        ShardReply answer = write.failure == null ? new ShardReply.Done(write.revision) : ShardReply.of(write.failure);
+        ShardReply answer =
+                write.failure() == null ? new ShardReply.Done(write.revision()) : ShardReply.of(write.failure());
         ended.callers.forEach(caller -> reply(caller, answer));
     }
 
@@ -308,7 +309,7 @@ public final class ShardLeader implements ShardHooks {
             } else if (!has(PlantedBug.TRIM_IGNORES_INTAKE)) {
                 mergeTarget.requireNoIntake();
             }
-            write(
+            steps.write(
                     frames -> Trim.addTo(frames, shard),
                     Long.MAX_VALUE,
                     write -> steps.later(() -> callback.accept(write.outcome())));
@@ -405,30 +406,30 @@ public final class ShardLeader implements ShardHooks {
 
     @Override
     public boolean takeTurn(PendingCommand pending) {
-        Role role = pending.role;
+        Role role = pending.role();
         PendingCommand splitting = splitting();
         HeldLock freeze = participant.freeze();
         if (refusal != null) {
             steps.refuse(pending, refusal);
             return false;
-        } else if (has(PlantedBug.PUT_FOLLOWS_SPLIT) && pending.waiting && role == null && pending.isPlain()) {
+        } else if (has(PlantedBug.PUT_FOLLOWS_SPLIT) && pending.isQueued() && role == null && pending.isPlain()) {
             return true;
         } else if (splitting != null) {
-            steps.waiting().awaitEnd(pending, splitting);
+            steps.awaitEnd(pending, splitting);
             return false;
         } else if (freeze != null && pending != freeze.holder && !has(PlantedBug.COMMAND_IGNORES_FREEZE)) {
             awaitThaw(pending, freeze);
             return false;
-        } else if (descriptor.isRetired() && !logsTime(pending.command)) {
+        } else if (descriptor.isRetired() && !logsTime(pending.command())) {
             steps.refuse(pending, WrongShard.failure(descriptor));
             return false;
         } else if (role != null && !(role instanceof SpanningWrite)) {
             return role.takeTurn();
-        } else if (!descriptor.isSharded() || pending.command.staysInShard()) {
+        } else if (!descriptor.isSharded() || pending.command().staysInShard()) {
             return true;
         } else if (role == null && pending.liesIn(descriptor)) {
             return true;
-        } else if (!descriptor.has(pending.command.homeKey())) {
+        } else if (!descriptor.has(pending.command().homeKey())) {
             steps.refuse(pending, WrongShard.failure(descriptor));
             return false;
         }
@@ -437,12 +438,12 @@ public final class ShardLeader implements ShardHooks {
 
     /** A frozen source decides nothing, since the target would not copy it. Only commands without keys get here. */
     private void awaitThaw(PendingCommand pending, HeldLock freeze) {
-        steps.memory().reduce(pending, 0);
-        steps.waiting().enqueue(pending);
+        steps.releaseMemory(pending);
+        steps.enqueue(pending);
         participant.awaitFinish(freeze, failure -> {
             if (failure == null) {
-                steps.waiting().wake(pending);
-            } else if (pending.waiting) {
+                steps.wake(pending);
+            } else if (pending.isQueued()) {
                 steps.refuse(pending, failure);
             }
         });
@@ -461,13 +462,14 @@ public final class ShardLeader implements ShardHooks {
     @Override
     public void span(PendingCommand pending) {
         var _ = coordinator.adopt(pending);
-        steps.waiting().awaitTurn(pending);
+        steps.awaitTurn(pending);
     }
 
     @Override
-    public @Nullable ForeignKeys foreignKeys(PendingCommand pending, PriorState run) {
+    public @Nullable ForeignKeys foreignKeys(PendingCommand pending, RunState run) {
         return descriptor.isSharded()
-                ? new RemoteAccess(this, run, pending.role instanceof SpanningWrite write ? write.locks() : null)
+                ? new RemoteAccess(
+                        this, pending, run, pending.role() instanceof SpanningWrite write ? write.locks() : null)
                 : null;
     }
 
@@ -576,7 +578,12 @@ public final class ShardLeader implements ShardHooks {
 
     /** Lets a lock pin the expiry time after one of its runs, so that its further reads judge deadlines alike. */
     void pinTime(HeldLock lock, Run run) {
-        steps.pin().pin(lock.holder, Math.max(loggedMicros, run.prior.nowMicros()));
+        steps.pinTime(lock.holder, Math.max(loggedMicros, run.nowMicros()));
+    }
+
+    /** Returns whether the state that a kept run has read in this shard still holds. */
+    boolean isValid(Run run) {
+        return !steps.isOutdated(run, loggedMicros);
     }
 
     /** See {@link Participant#losesToFields}. */
@@ -620,42 +627,6 @@ public final class ShardLeader implements ShardHooks {
         steps.later(() -> calls.later(() -> steps.locked(action), millis));
     }
 
-    /**
-     * Proposes frames that no limit refuses.
-     *
-     * @param earliestMicros the earliest deadline that gets a row, or the largest number
-     * @param ended is called under the lock, but not within this call
-     */
-    PendingCommand write(SystemRows frames, long earliestMicros, Consumer<PendingCommand> ended) {
-        return submit(write -> write.prepare(steps.proposer(), new WriteBatch(), frames), earliestMicros, ended);
-    }
-
-    private PendingCommand submit(
-            Function<PendingCommand, PreparedWrite> encoder, long earliestMicros, Consumer<PendingCommand> ended) {
-        PendingCommand write = steps.command(new Write().command(Sender.SYSTEM), _ -> {});
-        write.role = new Role() {
-            @Override
-            public void written(PendingCommand own) {
-                ended.accept(own);
-            }
-        };
-        PreparedWrite encoded = encoder.apply(write);
-        steps.admission().charge(write);
-        steps.propose(
-                write,
-                new Effects(
-                        new WriteBatch(),
-                        Map.of(),
-                        null,
-                        steps.proposer(),
-                        encoded,
-                        List.of(),
-                        null,
-                        earliestMicros,
-                        0));
-        return write;
-    }
-
     void tickLater() {
         if (!ticks) {
             ticks = true;
@@ -671,13 +642,11 @@ public final class ShardLeader implements ShardHooks {
             return;
         }
         long now = steps.state().nanos();
-        var _ = Progress.spread(steps.overlay().waitingCommands(), Progress.Runs.NONE);
+        steps.spreadProgress();
         if (split != null) {
             split.tick(now);
         }
-        if (steps.pin().blocksOthers()) {
-            steps.pin().unpinIfOld(now);
-        }
+        steps.unpinTimeIfOld(now);
         boolean hasLocks = participant.tick(now);
         boolean hasDecisions = coordinator.tick(now, splitting() == null);
         if (hasLocks || hasDecisions || split != null) {

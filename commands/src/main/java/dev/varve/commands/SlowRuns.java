@@ -175,9 +175,7 @@ final class SlowRuns implements RunBudget.Host {
             run.pending.progress().state = Progress.State.OTHER;
             endedRun = run;
             pin.ended(run.pending);
-            boolean expired = decider.hasExpiredDuring(run);
-            run.pending.expiredDuringRun |= expired;
-            if ((decider.drops(run) || run.userChanged || expired) && !run.exceedsLimit()) {
+            if (decider.isOutdated(run) && !run.exceedsLimit()) {
                 decider.waiting.wake(run.pending);
             } else if (run.pending.waiting) { // Otherwise its epoch has ended, and it has failed.
                 decider.conclude(run);

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 public final class SourcePages {
 
     private final StateMachine state;
-    private final NoteReader notes;
+    private final Store store;
     private final int batchBytesMax;
     private final ShardView view;
     private final LongSupplier usersRevision;
@@ -35,7 +35,7 @@ public final class SourcePages {
     /** @param usersRevision returns the revision in the replica's row of users */
     public SourcePages(Store store, ShardView view, LongSupplier usersRevision) {
         this.state = store.state();
-        this.notes = new NoteReader(store);
+        this.store = store;
         this.batchBytesMax = store.options().maxBatchBytes();
         this.view = view;
         this.usersRevision = usersRevision;
@@ -84,10 +84,8 @@ public final class SourcePages {
         if (hasLog && !page.isFull()) {
             next = new Position(revision, 0, scan(state, page, from.cursor(), revision, reserve));
         }
-        PageReply.Needs needs = new PageReply.Needs(
-                state.clusterLevel(),
-                ExpiryTime.of(notes.lookup(ExpiryTime.KEY, revision, false).entry()),
-                usersRevision.getAsLong());
+        PageReply.Needs needs =
+                new PageReply.Needs(state.clusterLevel(), ExpiryTime.at(store, revision), usersRevision.getAsLong());
         return new PageReply.Page(page.finish(), next, hasLog && next.isScanned(), page.scannedBytes(), needs);
     }
 

@@ -1,6 +1,5 @@
 package dev.varve.commands;
 
-import dev.varve.commands.PendingCommand.Follower;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockMemory;
@@ -21,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * A command with keys in several shards, on the leader of its home. Each attempt takes the steps 1 to 4 of
  * {@code docs/architecture-shards.md}: lock, run, prepare, decide. The {@link Coordinator} takes the further ones.
  *
- * <p>The command's place in the queues of the {@link Overlay} is its lock in the home, and a {@link LockSet} has the
+ * <p>The command's place in the queues of the sequencer is its lock in the home, and a {@link LockSet} has the
  * others. Before the command waits for a key or for memory in the home, it ends its attempt. Guarded by the sequencer's
  * lock.
  */
@@ -75,8 +74,8 @@ final class SpanningWrite implements Role {
         this.steps = leader.steps;
         this.coordinator = coordinator;
         this.pending = pending;
-        this.limit = steps.memory().node().lockMemory;
-        this.keyMemory = new HomeMemory(steps.memory().node().homeKeys, pending.tenant());
+        this.limit = leader.budgets.limit;
+        this.keyMemory = new HomeMemory(leader.budgets.homeKeys, pending.tenant());
         long now = steps.state().nanos();
         boolean isOfClient = !pending.tenant().equals(Tenant.SYSTEM);
         this.throttledNanos = now + (isOfClient ? Math.min(THROTTLE_NANOS_MAX, pending.nanosLeftAt(now) / 2) : 0);
@@ -144,7 +143,7 @@ final class SpanningWrite implements Role {
 
         @Override
         public boolean isLate() {
-            return pending.ifLate(steps.state()) != null;
+            return pending.isLateAt(steps.state().nanos());
         }
 
         @Override
@@ -156,9 +155,9 @@ final class SpanningWrite implements Role {
         @Override
         public void beforeWait(boolean leavesHome) {
             step(() -> {
-                steps.memory().reduce(pending, 0); // The holder of the lock may wait for that memory.
+                steps.releaseMemory(pending); // The holder of the lock may wait for that memory.
                 if (leavesHome) {
-                    steps.waiting().dequeue(pending);
+                    steps.dequeue(pending);
                 }
                 pending.waitsFor(WaitObserver.Wait.LOCK);
             });
@@ -168,7 +167,7 @@ final class SpanningWrite implements Role {
         public void enterHome(Runnable then) {
             step(() -> {
                 entered = then;
-                steps.waiting().awaitTurn(pending);
+                steps.awaitTurn(pending);
             });
         }
 
@@ -180,7 +179,7 @@ final class SpanningWrite implements Role {
         @Override
         public void advanced(int idleMillis) {
             long nanos = progress.advancedBefore(steps.state().nanos(), idleMillis);
-            WaitObserver observer = pending.command.observer();
+            WaitObserver observer = pending.command().observer();
             if (observer != null) {
                 observer.advanced(nanos);
             }
@@ -211,11 +210,11 @@ final class SpanningWrite implements Role {
             return;
         }
         List<byte[]> keys = pending.userKeys();
-        List<KeyRange> ranges = pending.ranges;
+        List<KeyRange> ranges = pending.ranges();
         if (!holdsMemory(limit.bytesOf(keys, ranges))) {
             return;
         }
-        steps.waiting().enqueue(pending);
+        steps.enqueue(pending);
         Attempt next = new Attempt(keys.size());
         attempt = next;
         pending.waitsFor(WaitObserver.Wait.LOCK);
@@ -224,7 +223,7 @@ final class SpanningWrite implements Role {
             next.locks.lock(keys, ranges, next.then(() -> {
                 next.state = State.LOCKED;
                 pending.waitsFor(null);
-                steps.waiting().wake(pending); // The sequencer checks deadline and rights again.
+                steps.wake(pending); // The sequencer checks deadline and rights again.
             }));
             next.noteStep();
         });
@@ -245,13 +244,13 @@ final class SpanningWrite implements Role {
     }
 
     private void leaveHome() {
-        steps.memory().reduce(pending, 0);
-        steps.waiting().dequeue(pending);
+        steps.releaseMemory(pending);
+        steps.dequeue(pending);
     }
 
     private void returnHome() {
         if (!ended) {
-            steps.waiting().awaitTurn(pending);
+            steps.awaitTurn(pending);
         }
     }
 
@@ -261,7 +260,7 @@ final class SpanningWrite implements Role {
         if (now.locks.setback() != null
                 || now.home.version() != leader.descriptor().version()) {
             repeat(now.locks.setback());
-        } else if (pending.runs >= WriteSequencer.RUNS_MAX) {
+        } else if (pending.runs() >= WriteSequencer.RUNS_MAX) {
             giveUp(WriteSequencer.RUNS_MAX);
         } else {
             steps.startSlowRun(pending);
@@ -287,12 +286,11 @@ final class SpanningWrite implements Role {
     }
 
     @Override
-    public boolean stopped(RunBudget.Wait wait) {
-        if (wait == RunBudget.Wait.SHARD) {
+    public boolean stopped(Run.Wait wait) {
+        if (wait == Run.Wait.SHARD) {
             repeat(locks().setback());
             return false;
-        } else if (wait != RunBudget.Wait.COMMIT
-                && wait != RunBudget.Wait.THREAD) { // These need no lock and no memory.
+        } else if (wait != Run.Wait.COMMIT && wait != Run.Wait.THREAD) { // These need no lock and no memory.
             abort();
         }
         return true;
@@ -306,15 +304,12 @@ final class SpanningWrite implements Role {
             return false;
         }
         now.run = run;
-        steps.users().started(run); // A change of its user makes the run invalid until the decision.
-        if (pending.expiredDuringRun) {
-            steps.pin().pin(pending, 0);
-        }
-        if (run.effects != null) {
+        steps.keep(run);
+        if (run.writes()) {
             prepare(now);
-        } else if (steps.lastWrite() != null && (run.prior.basis != null || run.prior.latestExpiredMicros > 0)) {
+        } else if (steps.lastWrite() != null && run.dependsOnLog()) {
             now.state = State.ANSWERED; // The foreign keys must not change before these writes are committed.
-            steps.waiting().awaitEnd(pending, steps.lastWrite());
+            steps.awaitEnd(pending, steps.lastWrite());
         } else {
             confirm(now);
         }
@@ -326,24 +321,16 @@ final class SpanningWrite implements Role {
         return attempt != null && attempt.run != null;
     }
 
-    /** Returns whether what the run has read in the home still holds. */
-    private boolean isValid(Run run) {
-        boolean expired = !leader.hasNotExpired(run.prior.earliestLiveMicros);
-        pending.expiredDuringRun |= expired;
-        return !run.userChanged && !steps.drops(run) && !expired;
-    }
-
     /** Answers a command that writes nothing, if all its locks are still valid. */
     private void confirm(Attempt now) {
         now.state = State.VOTING;
         pending.waitsFor(WaitObserver.Wait.LOCK);
-        long liveMicros = now.run().prior.foreignLiveMicros;
+        long liveMicros = now.run().foreignLiveMicros();
         steps.later(() -> now.locks.confirm(liveMicros, now.then(() -> {
             Run run = now.run();
-            if (isValid(run)) {
+            if (leader.isValid(run)) {
                 end();
-                steps.outbox().answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), null);
-                steps.waiting().dequeue(pending);
+                steps.answer(run);
             } else {
                 repeat(null);
             }
@@ -353,11 +340,11 @@ final class SpanningWrite implements Role {
     // ---- Steps 3 and 4: prepare and decide ----
 
     private void prepare(Attempt now) {
-        if (!steps.refuses(pending, steps.logExpiries(now.run().prior.expiries))) {
+        if (steps.logExpiries(now.run())) {
             now.state = State.VOTING;
             pending.waitsFor(WaitObserver.Wait.PREPARE);
             Slices slices = Objects.requireNonNull(now.slices);
-            long liveMicros = now.run().prior.foreignLiveMicros;
+            long liveMicros = now.run().foreignLiveMicros();
             steps.later(() -> now.locks.prepare(slices::of, liveMicros, now.then(() -> decide(now))));
         }
     }
@@ -365,8 +352,8 @@ final class SpanningWrite implements Role {
     private void decide(Attempt now) {
         Slices slices = Objects.requireNonNull(now.slices);
         pending.waitsFor(null);
-        steps.pin().ended(pending);
-        if (!isValid(now.run())) {
+        steps.unpinTime(pending);
+        if (!leader.isValid(now.run())) {
             repeat(null);
             return;
         }
@@ -377,11 +364,10 @@ final class SpanningWrite implements Role {
             steps.refuse(pending, e);
             return;
         }
-        Effects effects = Objects.requireNonNull(now.run().effects);
-        if (steps.hasRoom(pending, effects)) {
+        if (steps.hasRoom(now.run())) {
             now.state = State.DECIDING;
             log.exceed(now.locks.revision());
-            steps.propose(pending, effects);
+            steps.propose(now.run());
         }
         log.release(slices.homeBytes());
     }
@@ -390,13 +376,13 @@ final class SpanningWrite implements Role {
     public void written(PendingCommand write) {
         Attempt now = Objects.requireNonNull(attempt);
         Slices slices = now.slices;
-        StoreException failure = write.failure;
+        StoreException failure = write.failure();
         if (failure == null || failure.outcomeUnknown()) {
             now.locks.abandon();
             forget(now);
         }
         if (failure == null) {
-            coordinator.committed(now.id, Objects.requireNonNull(slices).participants(), write.revision);
+            coordinator.committed(now.id, Objects.requireNonNull(slices).participants(), write.revision());
         }
         end();
     }
@@ -424,7 +410,7 @@ final class SpanningWrite implements Role {
         if (reason != null && (reason.isFinal() || isLast)) {
             steps.refuse(pending, reason.failure());
         } else if (pauseMillis == 0) {
-            steps.waiting().awaitTurn(pending);
+            steps.awaitTurn(pending);
         } else {
             leaveHome();
             // Commands that have competed for memory must not retry at the same time.
@@ -455,8 +441,7 @@ final class SpanningWrite implements Role {
     /** A call to a silent shard may still refer to the attempt, whose values are no longer charged. */
     private void forget(Attempt now) {
         if (now.run != null) {
-            steps.users().finished(now.run);
-            steps.pin().ended(pending);
+            steps.release(now.run);
         }
         now.run = null;
         now.slices = null;

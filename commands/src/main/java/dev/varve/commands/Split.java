@@ -3,7 +3,6 @@ package dev.varve.commands;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.SplitMark;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -36,12 +35,12 @@ final class Split implements Role {
 
     void start() {
         command.take(this);
-        steps.admission().charge(command);
-        steps.waiting().awaitTurn(command);
+        steps.admitAlways(command);
+        steps.awaitTurn(command);
     }
 
     boolean isProposed() {
-        return command.sequence != 0;
+        return command.isProposed();
     }
 
     @Override
@@ -49,10 +48,8 @@ final class Split implements Role {
         Descriptor.Child child = parent.children().getLast();
         SystemRows rows = frames ->
                 new SplitMark(child.id(), null).addTo(parent.first(child).addTo(parent.addTo(frames)));
-        Proposer log = steps.proposer();
-        WriteBatch nothing = new WriteBatch();
         steps.dropSlowRuns();
-        steps.propose(command, new Effects(nothing, null, log, command.prepare(log, nothing, rows), null));
+        steps.propose(command, rows);
         return false;
     }
 
@@ -78,6 +75,6 @@ final class Split implements Role {
 
     @Override
     public void written(PendingCommand write) {
-        leader.splitEnded(this, write.failure == null ? parent : null, write.failure);
+        leader.splitEnded(this, write.failure() == null ? parent : null, write.failure());
     }
 }

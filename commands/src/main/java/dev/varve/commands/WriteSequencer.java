@@ -62,7 +62,7 @@ import org.jspecify.annotations.Nullable;
 public final class WriteSequencer {
 
     /** A command whose runs are stopped or dropped so often fails. */
-    static final int RUNS_MAX = 32;
+    public static final int RUNS_MAX = 32;
 
     /** The deadline of a command that may wait for any time. */
     public static final long NO_DEADLINE = Long.MIN_VALUE;
@@ -285,7 +285,7 @@ public final class WriteSequencer {
     }
 
     /** Makes this the sequencer of a shard, or of a root that may get shards. Called once, while it is suspended. */
-    <S extends ShardHooks> S shard(Function<ShardSteps, S> factory) {
+    public <S extends ShardHooks> S shard(Function<ShardSteps, S> factory) {
         lock.lock();
         try {
             if (suspended == null || shard != null) {

@@ -53,12 +53,13 @@ final class SimulatedReplica implements ShardLeader.Group {
         this.group = group;
         this.cluster = group.cluster;
         this.store = new SimulatedStore(group);
-        this.sequencer = cluster.memory == null
-                ? new WriteSequencer(store, log, cluster::soon, SequencerLimits.defaults())
-                : new WriteSequencer(store, log, cluster::soon, cluster.memory);
+        SequencerMemory memory =
+                cluster.memory == null ? new SequencerMemory(store, SequencerLimits.defaults()) : cluster.memory;
+        this.sequencer = new WriteSequencer(store, log, cluster::soon, memory);
         sequencer.suspend(notLeading());
         this.node = cluster.new Node();
-        this.leader = ShardLeader.of(sequencer, group.id, node, this, new ThreadShare(2));
+        LockBudgets budgets = cluster.lockBudgets.computeIfAbsent(memory, LockBudgets::new);
+        this.leader = ShardLeader.of(sequencer, group.id, node, this, new ThreadShare(2), budgets);
         equip();
     }
 

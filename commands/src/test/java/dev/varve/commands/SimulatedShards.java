@@ -111,6 +111,8 @@ final class SimulatedShards {
     @Nullable
     SequencerMemory memory;
 
+    final Map<SequencerMemory, LockBudgets> lockBudgets = new HashMap<>();
+
     /** The heap of the nodes. A sequencer derives its budgets from it when its shard is split off. */
     long heapBytes = Long.MAX_VALUE;
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaFieldAccess;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
@@ -58,6 +59,22 @@ class ArchitectureTest {
                         "client",
                         "cli",
                         "testkit");
+    }
+
+    /** The parts of the sequencer share this object, so that a write allocates no further one. */
+    @Test
+    void eachFieldOfAPendingCommandHasOneOwner() {
+        String command = "dev.varve.commands.PendingCommand";
+        Map<String, Set<String>> writers = PRODUCT.get(command).getFieldAccessesToSelf().stream()
+                .filter(access -> access.getAccessType() == JavaFieldAccess.AccessType.SET)
+                .filter(access -> !access.getOrigin().getFullName().startsWith(command + ".<init>"))
+                .collect(Collectors.groupingBy(
+                        JavaFieldAccess::getName,
+                        Collectors.mapping(access -> access.getOriginOwner().getSimpleName(), Collectors.toSet())));
+
+        assertThat(writers)
+                .isNotEmpty()
+                .allSatisfy((field, owners) -> assertThat(owners).as(field).hasSize(1));
     }
 
     @Test

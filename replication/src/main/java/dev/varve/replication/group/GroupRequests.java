@@ -3,6 +3,7 @@ package dev.varve.replication.group;
 import dev.varve.commands.Command;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.KeyExpiry;
+import dev.varve.commands.LockBudgets;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
@@ -358,7 +359,8 @@ public final class GroupRequests {
                 handOver.accept(reason);
             }
         };
-        ShardLeader shard = ShardLeader.of(sequencer, store.state().shard(), calls, group, runs);
+        LockBudgets budgets = store.state().resources().shared(LockBudgets.class, () -> new LockBudgets(memory));
+        ShardLeader shard = ShardLeader.of(sequencer, store.state().shard(), calls, group, runs, budgets);
         shardLeader = shard;
         if (store.state().shard() != 0) {
             forwarded.ofShard(this::exceed, store.state()::partSteps);
