@@ -223,13 +223,6 @@ public final class ShardLeader implements ShardHooks {
         return running[0];
     }
 
-    /** Lets every write that is decided from now on exceed a revision; see {@link Proposer#exceed}. */
-    public void exceed(long floor) {
-        if (descriptor.isSharded()) { // Any other log has no floors.
-            steps.proposer().exceed(floor);
-        }
-    }
-
     /**
      * Splits this shard by one write. The order may be repeated: it succeeds if the shard has this child. It fails
      * with {@link WrongShard} if the descriptor has another version.

@@ -299,6 +299,19 @@ public final class WriteSequencer {
         }
     }
 
+    /** Lets every write of a shard that is decided from now on exceed a revision. Any other log has no floors. */
+    public void exceed(long floor) {
+        ShardHooks hooks = shard;
+        if (hooks != null && hooks.descriptor().isSharded()) {
+            proposer.exceed(floor);
+        }
+    }
+
+    /** Returns the budgets that this sequencer shares with the others of its node. */
+    public SequencerMemory sharedMemory() {
+        return memory.node();
+    }
+
     /** Returns whether a key belongs to another shard. Never blocks. */
     boolean isForeign(byte[] key) {
         ShardHooks hooks = shard;

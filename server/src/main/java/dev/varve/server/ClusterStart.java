@@ -1,6 +1,6 @@
 package dev.varve.server;
 
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.service.journal.Events;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.Executor;
@@ -15,7 +15,7 @@ import java.util.concurrent.Executor;
  * @param events records the events of the node
  */
 public record ClusterStart(
-        ShardHost host,
+        NodeHost host,
         ServerOptions options,
         Environment environment,
         Executor reads,

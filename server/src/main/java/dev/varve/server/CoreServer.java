@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
@@ -7,7 +8,6 @@ import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
@@ -127,7 +127,7 @@ public final class CoreServer implements AutoCloseable {
             certificates.start();
             Environment ofStore = environment.with(
                     files.over(new ReservingFileSystem(environment.files(), node.loops()::makeRoomForFile)));
-            Consumer<ShardHost> join = host -> features.forEach(feature ->
+            Consumer<NodeHost> join = host -> features.forEach(feature ->
                     feature.join(new ClusterStart(host, options, ofStore, sharedReads, shardWaits, journal.events())));
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, join);
             everySecond(
@@ -286,7 +286,7 @@ public final class CoreServer implements AutoCloseable {
             Environment environment,
             Executor reads,
             Consumer<String> onWaiting,
-            Consumer<ShardHost> join) {
+            Consumer<NodeHost> join) {
         try {
             if (cluster != null) {
                 return new ClusterNode(cluster, options.data(), options.store(), environment, reads, onWaiting, join);

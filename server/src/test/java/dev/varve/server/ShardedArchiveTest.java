@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.replication.node.ShardParts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.ShardView;
@@ -95,9 +96,8 @@ class ShardedArchiveTest {
         change("a", "POST /v1/shards/merge?shard=" + lower + "&with=" + upper, "");
         change("a", "POST /v1/shards/balancer?paused=true&rest=1", "");
         awaitKept();
-        ShardView retired = Objects.requireNonNull(
-                        cluster.host(cluster.leader(lower)).replica(lower))
-                .shardView();
+        ShardView retired = ShardParts.view(Objects.requireNonNull(
+                        cluster.host(cluster.leader(lower)).replica(lower)));
         long merge = retired.mergeRevision(
                 Objects.requireNonNull(retired.descriptor().mergedInto()));
 

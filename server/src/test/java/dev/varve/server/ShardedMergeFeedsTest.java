@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.replication.node.ShardParts;
 import static dev.varve.server.ShardedCluster.until;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
@@ -338,7 +339,7 @@ class ShardedMergeFeedsTest {
                 lose(request -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask);
         Job job = beginMerge();
         ShardReplica target = leader(job.shard());
-        until("the merge is decided", () -> target.shardView().descriptor().isRetired());
+        until("the merge is decided", () -> ShardParts.view(target).descriptor().isRetired());
         writeBoth(redis(cluster.leader(job.child())));
         ShardReplica source = leader(job.partner());
         long merged = leader(job.child()).store().revision();
@@ -353,7 +354,7 @@ class ShardedMergeFeedsTest {
             ShardReplica replica = requireNonNull(cluster.host(node).replica(job.partner()));
             until(node + " has passed the writes", () -> replica.store().revision() > merged);
         }
-        assertThat(source.shardView().prepared().frozen()).isNotNull();
+        assertThat(ShardParts.view(source).prepared().frozen()).isNotNull();
 
         healed.set(true);
 
@@ -371,7 +372,7 @@ class ShardedMergeFeedsTest {
         writeBoth(redis("a"));
         ShardReplica target = leader(job.shard());
         until("the source is copied", () -> {
-            Intake intake = target.shardView().intake();
+            Intake intake = ShardParts.view(target).intake();
             return intake != null && intake.isOpen() && intake.position().isScanned();
         });
         writeBoth(redis("a"));
@@ -392,7 +393,7 @@ class ShardedMergeFeedsTest {
                 lose(request -> request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask);
         Job job = beginMerge();
         ShardReplica target = leader(job.shard());
-        until("the merge is decided", () -> target.shardView().descriptor().isRetired());
+        until("the merge is decided", () -> ShardParts.view(target).descriptor().isRetired());
         List<String> leaders = List.of(cluster.leader(job.shard()), cluster.leader(job.partner()));
         String lagging = cluster.nodesOf(job.partner()).stream()
                 .filter(node -> !leaders.contains(node))
@@ -421,12 +422,12 @@ class ShardedMergeFeedsTest {
         }
         Job job = beginMerge();
         ShardReplica frozen = leader(job.partner());
-        until("the source is frozen", () -> frozen.shardView().prepared().frozen() != null);
+        until("the source is frozen", () -> ShardParts.view(frozen).prepared().frozen() != null);
 
         for (int heartbeats = 0; heartbeats < 14; heartbeats++) {
             assertThat(all.getFirst().watch.line()).doesNotContain("\"end\"");
         }
-        assertThat(leader(job.shard()).shardView().descriptor().isRetired()).isFalse();
+        assertThat(ShardParts.view(leader(job.shard())).descriptor().isRetired()).isFalse();
         healed.set(true);
 
         await(job, Job.Step.DONE);

@@ -144,7 +144,7 @@ class ShardedOrderTest {
         try (ShardedCluster _ = cluster.startSharded()) {
             AtomicInteger asked = new AtomicInteger();
             for (String node : List.of("b", "c")) {
-                cluster.host(node).handle(MessageIds.CLOCK, (_, _, reply) -> {
+                cluster.host(node).nodeHost().handle(MessageIds.CLOCK, (_, _, reply) -> {
                     asked.incrementAndGet();
                     reply.fail("unknown");
                 });

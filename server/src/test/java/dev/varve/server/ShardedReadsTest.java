@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.replication.node.ShardParts;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -236,7 +237,7 @@ class ShardedReadsTest {
             }
         };
         String leader = cluster.leader(shard);
-        cluster.host(node).transport(shard).call(leader, MessageIds.SHARD_READ, question.bytes(), 5000, callback);
+        cluster.host(node).nodeHost().transport(shard).call(leader, MessageIds.SHARD_READ, question.bytes(), 5000, callback);
         return isLent.join();
     }
 
@@ -285,7 +286,7 @@ class ShardedReadsTest {
                 "all writes are finished",
                 () -> cluster.nodes().stream()
                         .flatMap(each -> cluster.host(each).replicas().stream())
-                        .allMatch(replica -> replica.shardView().prepared().count() == 0));
+                        .allMatch(replica -> ShardParts.view(replica).prepared().count() == 0));
         cluster.kill(cluster.leader(shard));
         assertThat(redis(node, "GET", "a")).isEqualTo("$1 a");
         assertThat(redis(node, "KEYS", "*")).isEqualTo(array(KEYS));
@@ -617,8 +618,7 @@ class ShardedReadsTest {
         assertThat(isUnchangedAfter("d", "LSET d 0 2")).isFalse();
         assertThat(isUnchangedAfter("c", "SET c 1", "DEL c")).isFalse();
         assertThat(isUnchangedAfter("c", "SET c 1", "FLUSHALL")).isFalse();
-        assertThat(Objects.requireNonNull(cluster.host("a").replica(0))
-                        .shardView()
+        assertThat(ShardParts.view(Objects.requireNonNull(cluster.host("a").replica(0)))
                         .recentWrites())
                 .isNull();
     }
@@ -628,7 +628,7 @@ class ShardedReadsTest {
         int shard = cluster.shardOf(key);
         String node = cluster.leader(shard);
         ShardReplica replica = Objects.requireNonNull(cluster.host(node).replica(shard));
-        RecentWrites recent = Objects.requireNonNull(replica.shardView().recentWrites());
+        RecentWrites recent = Objects.requireNonNull(ShardParts.view(replica).recentWrites());
         redis(node, "EXISTS", key);
         Mark mark =
                 recent.show(List.of(), 0, replica.store().revision(), _ -> null).mark();
@@ -720,8 +720,7 @@ class ShardedReadsTest {
     void aReadThatHasWaitedAnswersWithARevisionThatHasItsKey() {
         int shard = cluster.shardOf("b");
         String node = cluster.leader(shard);
-        PreparedKeys prepared = Objects.requireNonNull(cluster.host(node).replica(shard))
-                .shardView()
+        PreparedKeys prepared = ShardParts.view(Objects.requireNonNull(cluster.host(node).replica(shard)))
                 .prepared();
         AttemptId holdsSettledRevisionBack = prepare("c");
         try {

@@ -209,6 +209,7 @@ class ShardedUsersTest {
         CallFuture answer = new CallFuture();
         byte[] question = new BodyWriter(12).i64(revision).i32(child).bytes();
         cluster.host(leader.equals("a") ? "b" : "a")
+                .nodeHost()
                 .transport(2)
                 .call(leader, MessageIds.SHARD_CHILD_USERS, question, 30_000, answer);
         return answer.join()[0] == 1;

@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.replication.node.ShardParts;
 import static dev.varve.server.RawClient.head;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -62,7 +63,7 @@ class ShardedWritesTest {
 
     private boolean isPrepared(String key) {
         ShardReplica leader = leaderOf(key);
-        return leader.shardView()
+        return ShardParts.view(leader)
                 .prepared()
                 .mayHave(key.getBytes(UTF_8), leader.store().revision());
     }

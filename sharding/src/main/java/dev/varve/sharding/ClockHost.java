@@ -1,5 +1,6 @@
 package dev.varve.sharding;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Peers;
@@ -27,7 +28,7 @@ final class ClockHost implements RevisionClock.Host {
     static RevisionClock serve(ShardHost host, Environment environment) {
         RevisionClock clock = new RevisionClock(
                 new ClockHost(host), environment.ticker(), environment.random().nextLong());
-        host.serve(EXCHANGE, report -> CompletableFuture.completedFuture(clock.asked(report)));
+        host.nodeHost().serve(EXCHANGE, report -> CompletableFuture.completedFuture(clock.asked(report)));
         return clock;
     }
 
@@ -59,11 +60,11 @@ final class ClockHost implements RevisionClock.Host {
     @Override
     public CompletableFuture<ClockReport> exchange(String node, ClockReport report) {
         Peers peers = host.peers();
-        return peers.send(node, ShardHost.NODE, EXCHANGE, report, null, peers.in(ANSWER_MILLIS));
+        return peers.send(node, NodeHost.NODE, EXCHANGE, report, null, peers.in(ANSWER_MILLIS));
     }
 
     @Override
     public void later(Runnable task, long millis) {
-        host.timers().schedule(task, millis);
+        host.nodeHost().timers().schedule(task, millis);
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.sharding;
 
+import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.CheckedScan;
@@ -67,7 +68,7 @@ final class LeaderCalls implements ShardCalls {
 
     /** Gives a replica that starts its {@link ShardLeader}, and lets that answer other nodes. */
     void serve(ShardReplica replica) {
-        var _ = replica.requests().shard(this, runs, _ -> handOver(replica, replica.leadingTerm(), 0));
+        ShardParts.serve(replica, this, runs, () -> handOver(replica, replica.leadingTerm(), 0));
         replica.transport()
                 .handle(
                         MessageIds.SHARD_CALL,
@@ -162,7 +163,7 @@ final class LeaderCalls implements ShardCalls {
      * before it checks its rights.
      */
     private void pass(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
-        ShardLeader leader = replica.requests().shardLeader();
+        ShardLeader leader = ShardParts.leader(replica);
         if (leader == null) {
             caller.accept(NO_LEADER);
         } else if (request instanceof ShardRequest.Prepare prepare && prepare.level() > replica.level()) {
@@ -227,7 +228,7 @@ final class LeaderCalls implements ShardCalls {
         ShardReplica local = host.replica(shard);
         if (leader != null && !leader.equals(host.node())) {
             // The envelope of shard 0 would address the node, and not the root.
-            RaftTransport transport = local == null || shard != 0 ? host.transport(shard) : local.transport();
+            RaftTransport transport = local == null || shard != 0 ? host.nodeHost().transport(shard) : local.transport();
             if (checked != null) {
                 send(transport, leader, request, MessageIds.SHARD_SCAN, ShardCodec.encode(checked), reply);
             } else {
@@ -310,7 +311,7 @@ final class LeaderCalls implements ShardCalls {
 
     @Override
     public void later(Runnable task, long millis) {
-        host.timers().schedule(task, millis);
+        host.nodeHost().timers().schedule(task, millis);
     }
 
     @Override

@@ -163,7 +163,7 @@ final class ShardLeaders {
         void askAfter(long pauseNanos) {
             long now = ticker.nanos();
             if (now - askedNanos >= pauseNanos && isTurn(now, pauseNanos)) {
-                host.transport(shard).schedule(this::askAll, 0); // The caller may hold the lock of a router.
+                host.nodeHost().transport(shard).schedule(this::askAll, 0); // The caller may hold the lock of a router.
             }
         }
 
@@ -182,7 +182,7 @@ final class ShardLeaders {
 
         /** @param round the nodes that are asked anyway; null if no further one is to be asked */
         private void ask(String node, @Nullable Set<String> round) {
-            RaftTransport transport = host.transport(shard);
+            RaftTransport transport = host.nodeHost().transport(shard);
             synchronized (this) {
                 if (transport.equals(asked.put(node, transport))) {
                     return;

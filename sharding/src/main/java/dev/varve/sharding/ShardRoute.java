@@ -24,7 +24,7 @@ final class ShardRoute extends Forwarding {
     private final LongSupplier floor;
 
     ShardRoute(int shard, ShardHost host, int writeBytesMax, ShardLeaders leaders, LongSupplier floor) {
-        super(host.transport(shard), host.turns(), writeBytesMax);
+        super(host.nodeHost().transport(shard), host.nodeHost().turns(), writeBytesMax);
         this.shard = shard;
         this.host = host;
         this.leaders = leaders;

@@ -1,5 +1,6 @@
 package dev.varve.sharding;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.operations.ValueLimits;
@@ -101,7 +102,7 @@ public final class ShardRouter {
                 () -> root().requests().router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), this::begin);
         host.findLeadersBy(this::knowsLeader, this::leader, this::doubt);
         shards.onChange(this::dropGone);
-        host.listen(new ShardHost.Listener() {
+        host.nodeHost().listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
                 calls.serve(replica);
@@ -122,7 +123,7 @@ public final class ShardRouter {
         replica.requests().router().handOverTo(new Successor(Descriptor.ROOT));
         root = new Root(replica, ValueLimits.of(replica.store().options()).writeBytesMax());
         lanes.forEach((shard, lane) -> {
-            if (!lane.transport.equals(host.transport(shard)) && lanes.remove(shard, lane)) { // A node was rebuilt.
+            if (!lane.transport.equals(host.nodeHost().transport(shard)) && lanes.remove(shard, lane)) { // A node was rebuilt.
                 leaders.clear();
                 lane.close();
             }
@@ -178,7 +179,7 @@ public final class ShardRouter {
         if (rootLeader == null) {
             submitNow(command, deadlineNanos, callback);
         } else {
-            host.turns()
+            host.nodeHost().turns()
                     .inClusterTurn(
                             rootLeader,
                             command.sender().tenant(),
@@ -342,7 +343,7 @@ public final class ShardRouter {
 
     private Lane newLane(int shard) {
         Root latest = root();
-        RaftTransport transport = host.transport(shard);
+        RaftTransport transport = host.nodeHost().transport(shard);
         CommandRouter router = latest.requests()
                 .routerOfShard(new ShardRoute(shard, host, latest.writeBytesMax, leaders, this::floor));
         router.handOverTo(new Successor(shard));

@@ -1,5 +1,6 @@
 package dev.varve.sharding;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.node.ServedStore;
@@ -66,26 +67,26 @@ public final class Shards {
      * @param zone that of the node, or empty
      */
     public static Shards install(
-            ShardHost host,
+            NodeHost node,
             Environment environment,
             Executor blocking,
             int threads,
             Executor waiting,
             String zone,
             JobListener listener) {
-        Shards shards = new Shards(host, environment, blocking, threads, waiting, zone, listener);
-        host.attach(shards);
+        Shards shards = new Shards(ShardHost.install(node), environment, blocking, threads, waiting, zone, listener);
+        node.attach(shards);
         return shards;
     }
 
     /** Like the other method, for an executor without a limit, and no zone. Spanning writes then run one at a time. */
-    public static Shards install(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
-        return install(host, environment, blocking, 1, blocking, "", listener);
+    public static Shards install(NodeHost node, Environment environment, Executor blocking, JobListener listener) {
+        return install(node, environment, blocking, 1, blocking, "", listener);
     }
 
     /** Returns what was {@linkplain #install installed} on a node. That of a single server is never sharded. */
     public static Shards of(ServedStore served) {
-        ShardHost host = served.shards();
+        NodeHost host = served.host();
         Shards installed = host == null ? null : host.attached(Shards.class);
         return installed == null ? NONE : installed;
     }

@@ -69,7 +69,7 @@ record SavedReplica(Environment environment, Path copy, Path scratch) {
     }
 
     private static Descriptor own(StateMachine state) throws IOException {
-        return Objects.requireNonNullElse(ShardView.descriptorIn(state, state.shard()), Descriptor.UNSHARDED);
+        return Objects.requireNonNullElse(Descriptor.storedIn(state, state.shard()), Descriptor.UNSHARDED);
     }
 
     private SavedStore open() throws IOException {

@@ -1,5 +1,7 @@
 package dev.varve.commands.shards;
 
+import java.io.IOException;
+import dev.varve.storage.engine.StateMachine;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.storage.KeyRange;
@@ -277,6 +279,13 @@ public record Descriptor(
             out.optional(mergedFrom, merge -> merge.write(out)).optional(mergedInto, merge -> merge.write(out));
         }
         return out.finish();
+    }
+
+    /** Returns the row that a store has for any shard, such as an ancestor, or null. May wait for the disk. */
+    @SuppressWarnings("exports") // The engine is exported only to some modules.
+    public static @Nullable Descriptor storedIn(StateMachine state, int shard) throws IOException {
+        StateMachine.Found row = state.get(Frames.SYSTEM, key(shard), Long.MAX_VALUE, false);
+        return row == null ? null : decode(row.value());
     }
 
     /**

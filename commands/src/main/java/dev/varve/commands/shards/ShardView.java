@@ -81,13 +81,6 @@ public final class ShardView {
         }
     }
 
-    /** Returns the row that a store has for any shard, such as an ancestor, or null. May wait for the disk. */
-    @SuppressWarnings("exports") // The engine is exported only to some modules.
-    public static @Nullable Descriptor descriptorIn(StateMachine state, int shard) throws IOException {
-        StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(shard), Long.MAX_VALUE, false);
-        return row == null ? null : Descriptor.decode(row.value());
-    }
-
     /** Returns the intake row as of now, which may be closed; or null. */
     public @Nullable Intake intake() {
         return intake;

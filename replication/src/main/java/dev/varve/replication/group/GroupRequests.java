@@ -79,7 +79,6 @@ public final class GroupRequests {
     private final CommandRouter router;
     private final ForwardedCommands forwarded;
 
-    private volatile @Nullable ShardLeader shardLeader;
 
     /** The leader before the current one. Used by one event of Raft after the other. */
     private @Nullable String lastLeader;
@@ -296,9 +295,8 @@ public final class GroupRequests {
 
     /** Lets every later write of a shard exceed a revision. */
     public void exceed(long floor) {
-        ShardLeader shard = shardLeader;
-        if (shard != null && floor > 0) {
-            shard.exceed(floor);
+        if (floor > 0) {
+            sequencer.exceed(floor);
         }
     }
 
@@ -328,49 +326,19 @@ public final class GroupRequests {
     }
 
     /**
-     * Lets this group take part in the protocol between shards; see {@link ShardLeader#of}. Called once, before
-     * this node first leads.
-     *
-     * @param handOver lets another node lead. It must not block
+     * Returns the sequencer for {@link WriteSequencer#shard}. Called once, before this node first leads. Forwarded
+     * commands of a shard then carry their floors.
      */
-    public ShardLeader shard(ShardCalls calls, ThreadShare runs, Consumer<StoreException> handOver) {
-        ShardLeader.Group group = new ShardLeader.Group() {
-            @Override
-            public boolean isSharded() {
-                return store.state().isSharded();
-            }
-
-            @Override
-            public long term() {
-                return replica.leadingTerm();
-            }
-
-            @Override
-            public void readIndex(Consumer<Boolean> succeeded) {
-                rounds.await(environment.ticker().nanos(), failure -> succeeded.accept(failure == null));
-            }
-
-            @Override
-            public void handOver(StoreException reason) {
-                logger.error(
-                        "this node cannot lead shard {}, and hands over",
-                        store.state().shard(),
-                        reason);
-                handOver.accept(reason);
-            }
-        };
-        LockBudgets budgets = store.state().resources().shared(LockBudgets.class, () -> new LockBudgets(memory));
-        ShardLeader shard = ShardLeader.of(sequencer, store.state().shard(), calls, group, runs, budgets);
-        shardLeader = shard;
+    public WriteSequencer sequencerForShard() {
         if (store.state().shard() != 0) {
             forwarded.ofShard(this::exceed, store.state()::partSteps);
         }
-        return shard;
+        return sequencer;
     }
 
-    /** Returns what {@link #shard} has returned, or null before. */
-    public @Nullable ShardLeader shardLeader() {
-        return shardLeader;
+    /** Makes one ReadIndex round, and reports whether it has succeeded. */
+    public void readIndex(Consumer<Boolean> succeeded) {
+        rounds.await(environment.ticker().nanos(), failure -> succeeded.accept(failure == null));
     }
 
     /** See {@link WriteSequencer#onRangeDelete}. */

@@ -25,7 +25,7 @@ public final class LeaderTime {
     private static final long LOOK_MILLIS = 10_000;
 
     /** After a longer jump the followers get the new time at once, and not with the next write. */
-    static final long FAR_MICROS = TimeUnit.SECONDS.toMicros(1);
+    public static final long FAR_MICROS = TimeUnit.SECONDS.toMicros(1);
 
     private final ReplicaNode replica;
     private final StateMachine state;

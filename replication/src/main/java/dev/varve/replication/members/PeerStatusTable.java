@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds what the nodes report about themselves. Each node asks all others every {@value #ASK_MILLIS} ms. The reports
- * include the addresses of the HTTP ports. The table of a shard is not started, and {@link ShardStatuses} fills it.
+ * include the addresses of the HTTP ports. The table of a shard is not started, and its owner fills it.
  * Thread-safe.
  */
 public final class PeerStatusTable {
@@ -294,14 +294,14 @@ public final class PeerStatusTable {
     }
 
     /** Notes the answer of a node. */
-    void heard(String peer, PeerStatus status) {
+    public void heard(String peer, PeerStatus status) {
         heard.put(peer, new Heard(status, ticker.nanos(), ticker.elapsedNanos()));
         progressListener.accept(status.member(), status.storeIndex());
         answersInARow.merge(peer, 1, Integer::sum);
     }
 
     /** Notes that a node can connect to this one. */
-    void askedBy(String peer) {
+    public void askedBy(String peer) {
         answersInARow.remove(peer);
     }
 

@@ -237,7 +237,7 @@ public final class CommandCodec {
         return revision;
     }
 
-    static Descriptor descriptor(BodyReader in) {
+    public static Descriptor descriptor(BodyReader in) {
         try {
             return Descriptor.decode(in.longBytes());
         } catch (StoreException e) {
@@ -246,7 +246,7 @@ public final class CommandCodec {
     }
 
     /** Writes a failure as the last field of a message. */
-    static void failure(BodyWriter out, StoreException failure) {
+    public static void failure(BodyWriter out, StoreException failure) {
         out.text(WireNames.FAILURES.name(failure.kind())).text(String.valueOf(failure.getMessage()));
         Descriptor descriptor = WrongShard.of(failure);
         FailureReason reason = FailureReason.of(failure);
@@ -257,7 +257,7 @@ public final class CommandCodec {
         }
     }
 
-    static StoreException failure(BodyReader in) {
+    public static StoreException failure(BodyReader in) {
         StoreException failure = new StoreException(WireNames.FAILURES.constant(in.text()), in.text());
         if (!in.hasMore()) {
             return failure;

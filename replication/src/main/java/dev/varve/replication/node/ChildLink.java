@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Links the child of the split at which a replica is halted, and asks the {@link ShardHost} to start it. The thread
+ * Links the child of the split at which a replica is halted, and asks the {@link HostedGroups} to start it. The thread
  * that applies entries does that at a split, and again before any later entry. But a store that was opened at a split
  * may get no entry for a long time, while its child is needed for a majority. So it also links in the background.
  * Thread-safe.
@@ -23,7 +23,7 @@ final class ChildLink {
 
     private final StateMachine state;
     private final NodeParts node;
-    private final ShardHost host;
+    private final NodeHost host;
     private final RaftTransport transport;
 
     @GuardedBy("this")
@@ -32,7 +32,7 @@ final class ChildLink {
     @GuardedBy("this")
     private boolean warned;
 
-    ChildLink(StateMachine state, NodeParts node, ShardHost host, RaftTransport transport) {
+    ChildLink(StateMachine state, NodeParts node, NodeHost host, RaftTransport transport) {
         this.state = state;
         this.node = node;
         this.host = host;
@@ -49,7 +49,7 @@ final class ChildLink {
         SplitMark split = state.pendingSplit();
         if (split != null) {
             var _ = state.linkChild(node.directories());
-            host.split(split.child(), leads);
+            host.groups().split(split.child(), leads);
         }
     }
 

@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * The members of the cluster, as one of them sees them: who they are, which one leads, how each is doing, and how to
  * change that. Thread-safe.
  */
-final class ClusterMembers {
+public final class ClusterMembers {
 
     /** The pause of a leader whose cluster could not rise to the base level. */
     private static final long RISE_AGAIN_MILLIS = 200;
@@ -94,7 +94,7 @@ final class ClusterMembers {
             StateFetcher fetcher,
             GroupPeers peers,
             Users users,
-            ShardHost host,
+            NodeHost host,
             Supplier<String> http) {
         Executor blocking = node.blocking();
         this.http = http;
@@ -126,7 +126,7 @@ final class ClusterMembers {
                 fetcher::behind);
         this.admission = new JoinAdmission(
                 replica, transport, known, options.told(), register, events, book, statuses, blocking, ticker);
-        admission.holdWhile(host.places()::holdsJoins);
+        admission.holdWhile(host.groups()::holdsJoins);
         this.membership = new Membership(
                 replica,
                 peers.leaderTransfer(),
@@ -137,7 +137,7 @@ final class ClusterMembers {
                 awaited,
                 events,
                 users,
-                host.places());
+                host.groups()::groupsOn);
         this.time = new LeaderTime(replica, statuses, () -> known.members().voters(), transport, blocking);
 
         new SecretQuestions(host.peers(), peers::others, statuses::isReachable).share(transport, users.uses());
@@ -228,7 +228,7 @@ final class ClusterMembers {
     }
 
     /** See {@link LevelRaising#adopt}. */
-    void adoptLevel(int ofShard) {
+    public void adoptLevel(int ofShard) {
         levels.adopt(ofShard);
     }
 

@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A node of a cluster, for the life of its process. It owns the connections to the other nodes, their addresses, the
- * positions of scans, and the {@link ShardHost}. When a checkpoint has been fetched, a {@link ReplicaLoop} closes the
+ * positions of scans, and the {@link NodeHost}. When a checkpoint has been fetched, a {@link ReplicaLoop} closes the
  * replica, installs the checkpoint, and starts a new replica on the same connections.
  *
  * <p>That takes a second or two, during which requests are refused. Cursors and snapshots of the old store fail with
@@ -64,7 +64,7 @@ public final class ClusterNode implements ServedStore {
     private final Executor coldReads;
     private final Consumer<String> onWaiting;
     private final NodeParts parts;
-    private final ShardHost host;
+    private final NodeHost host;
     private final ReplicaLoop<RootReplica> loop;
 
     @GuardedBy("this")
@@ -115,7 +115,7 @@ public final class ClusterNode implements ServedStore {
             Environment environment,
             Executor coldReads,
             Consumer<String> onWaiting,
-            Consumer<ShardHost> setUp)
+            Consumer<NodeHost> setUp)
             throws IOException {
         this.options = options;
         this.addresses = new PeerAddressBook(options.peers(), options.search(environment.random()));
@@ -132,7 +132,7 @@ public final class ClusterNode implements ServedStore {
                 new ShardDirectories(this.environment, this.data),
                 coldReads,
                 new AtomicLong());
-        this.host = new ShardHost(parts);
+        this.host = new NodeHost(parts);
         setUp.accept(host);
         this.loop = new ReplicaLoop<>(options, 0, new Root());
         this.replica = loop.open();
@@ -306,7 +306,7 @@ public final class ClusterNode implements ServedStore {
     }
 
     @Override
-    public ShardHost shards() {
+    public NodeHost host() {
         return host;
     }
 
@@ -316,7 +316,7 @@ public final class ClusterNode implements ServedStore {
             listeners.add(listener);
             replica.store().addListener(listener);
         }
-        host.listen(new ShardHost.Listener() {
+        host.listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica started) {
                 if (started.shard() != 0) {
@@ -344,7 +344,7 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public void stepAside() {
-        host.stepAside(replica);
+        host.groups().stepAside(replica.peers()::stepAside);
     }
 
     @Override
@@ -369,13 +369,13 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public @Nullable String unready() {
-        String why = replica.unready(host::knowsLeader);
-        return why == null ? host.unready() : why;
+        String why = replica.unready(host.groups()::knowsLeader);
+        return why == null ? host.groups().unready() : why;
     }
 
     @Override
     public boolean isCatchingUp() {
-        return replica.members().isCatchingUp(host::knowsLeader) || host.isCatchingUp();
+        return replica.members().isCatchingUp(host.groups()::knowsLeader) || host.groups().isCatchingUp();
     }
 
     @Override

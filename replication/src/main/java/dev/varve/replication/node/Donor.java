@@ -50,7 +50,7 @@ final class Donor {
      * a trim may follow. The target of a merge has the keys of its source just before its decision.
      */
     private static Cut cut(StateMachine donor, StoreRestore checkpoint, KeyRange keys) throws IOException {
-        Descriptor first = ShardView.descriptorIn(checkpoint.state(), donor.shard());
+        Descriptor first = Descriptor.storedIn(checkpoint.state(), donor.shard());
         boolean hasKeys = first != null && first.stores(keys);
         Cut cut = hasKeys ? new Cut(donor.log().lastIndex(), Long.MAX_VALUE) : null;
         for (long index = checkpoint.end().lastIndex() + 1; index <= donor.log().lastIndex(); index++) {

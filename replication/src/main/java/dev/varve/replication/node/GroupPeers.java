@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * The members of one Raft group, as one member sees them: their names, their statuses, the leader, and the best
  * successor. The root and the shards have that in common. Thread-safe.
  */
-final class GroupPeers {
+public final class GroupPeers {
 
     /** A long election timeout does not delay a stop: the others elect a leader once the connections have closed. */
     private static final int STEP_ASIDE_ATTEMPTS = 4;
@@ -123,7 +123,7 @@ final class GroupPeers {
     }
 
     /** Returns the other members, voting or not. */
-    List<String> others() {
+    public List<String> others() {
         RaftConfiguration members = known.members();
         return Stream.concat(members.voters().stream(), members.learners().stream())
                 .map(MessageIds::node)
@@ -131,11 +131,11 @@ final class GroupPeers {
                 .toList();
     }
 
-    RaftConfiguration configuration() {
+    public RaftConfiguration configuration() {
         return known.members();
     }
 
-    PeerStatusTable statuses() {
+    public PeerStatusTable statuses() {
         return statuses;
     }
 
@@ -144,16 +144,16 @@ final class GroupPeers {
         return space;
     }
 
-    KnownMembers known() {
+    public KnownMembers known() {
         return known;
     }
 
-    LeaderTransfer leaderTransfer() {
+    public LeaderTransfer leaderTransfer() {
         return leaderTransfer;
     }
 
     /** Transfers leadership to another member; see {@link ServedStore#stepAside}. */
-    void stepAside() {
+    public void stepAside() {
         leaderTransfer.now(STEP_ASIDE_ATTEMPTS, 2L * options.roundMillis());
     }
 
@@ -183,7 +183,7 @@ final class GroupPeers {
     }
 
     /** Returns the status of this replica. May wait for the disk, and for the lock of the Raft node. */
-    PeerStatusTable.PeerStatus ownStatus() {
+    public PeerStatusTable.PeerStatus ownStatus() {
         // Read first: entries that are logged meanwhile may count twice, but none is missed.
         long lastIndex = store.state().log().lastIndex();
         MemberStatus status = replica.status();

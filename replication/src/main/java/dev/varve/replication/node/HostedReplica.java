@@ -81,7 +81,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
             throws IOException {
         super(
                 node,
-                host,
+                host.nodeHost(),
                 loop,
                 store,
                 transport,
@@ -101,7 +101,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 this::copyLevel,
                 this::copyLevel);
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
-        this.pages = new MergePages(this, host.peers(), host.timers(), catchUpRate());
+        this.pages = new MergePages(this, host.peers(), host.nodeHost().timers(), catchUpRate());
         transport.handle(MergePages.PAGE.number(), MergePages.PAGE.handledBy(pages::answer));
         this.parent = parentOf(store.state());
         users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);
@@ -109,7 +109,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     private static int parentOf(StateMachine state) {
         try {
-            Descriptor own = ShardView.descriptorIn(state, state.shard());
+            Descriptor own = Descriptor.storedIn(state, state.shard());
             return own == null ? Descriptor.NO_PARENT : own.parent();
         } catch (IOException | StoreException e) {
             logger.warn("cannot read the descriptor of shard {}", state.shard(), e);
@@ -120,7 +120,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     /** Returns whether this replica is certain that it has applied no split with some child. */
     private boolean lacksChild(int child) {
         try {
-            Descriptor own = shardView().descriptor();
+            Descriptor own = ShardParts.view(this).descriptor();
             return own.id() == shard() && own.children().stream().noneMatch(each -> each.id() == child);
         } catch (StoreException e) { // The view has logged it, and the other replicas are asked too.
             return false;
@@ -165,15 +165,20 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         loop().end(this, ReplicaLoop.Sequel.NONE, ReplicaReport.OUTDATED);
     }
 
-    @Override
+    /** Returns whether the replica was closed because its group has a higher epoch. */
+    boolean hasLeftEpoch() {
+        return leftEpoch && retirement() != null;
+    }
+
+    /** Returns the replica as it was before that, or null if it had no data. */
     @Nullable
-    Survivor survivor() throws IOException {
-        return leftEpoch && retirement() != null ? remains : super.survivor();
+    Survivor remains() {
+        return remains;
     }
 
     @Override
-    void startRole() {
-        ShardLeader leader = requests().shardLeader();
+    protected void startRole() {
+        ShardLeader leader = ShardParts.leader(this);
         if (leader != null) {
             leader.mergeThrough(pages);
         }
@@ -206,19 +211,19 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     }
 
     @Override
-    void ledBy(String node) {
+    protected void ledBy(String node) {
         hadLeader = true;
     }
 
     @Override
-    void leading(long term, Runnable then) {
+    protected void leading(long term, Runnable then) {
         hadLeader = true;
         others().forEach(statuses()::ask); // The leader soon needs to know the space on their disks.
         time.begin(term, then);
     }
 
     @Override
-    void beforeCommands() {
+    protected void beforeCommands() {
         following.set(false); // The row of an earlier term may still wait for its outcome.
         followLevel();
         logGap();

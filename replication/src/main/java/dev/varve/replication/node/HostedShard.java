@@ -157,7 +157,7 @@ final class HostedShard implements ReplicaLoop.Source<HostedReplica> {
         if (failure != null) {
             return ReplicaReport.closed(shard, member(), ReplicaReport.State.FAILED, failure);
         }
-        return last == null ? ReplicaReport.closed(shard, "", ReplicaReport.State.OPENING, "") : last.report();
+        return last == null ? ReplicaReport.closed(shard, "", ReplicaReport.State.OPENING, "") : ReplicaReport.of(last);
     }
 
     /** Closes the replica, and does not hand over. */

@@ -138,14 +138,14 @@ public final class LostShards {
         StateMachine state = store.state();
         long settled = state.settledRevision();
         FrameEncoder early = ClusterLevel.add(new FrameEncoder(0), Math.max(root.level, state.clusterLevel()));
-        if (ShardView.descriptorIn(state, shard.parent()) == null) {
+        if (Descriptor.storedIn(state, shard.parent()) == null) {
             (order.parent != null ? order.parent : Descriptor.unknown(shard.parent())).addTo(early);
         }
         // The root's leader may take the users of this shard for confirmed.
         FrameEncoder late = ShardUsers.addRow(new FrameEncoder(0), root.usersRevision);
         shard.addTo(late);
         for (Descriptor.Child child : shard.children()) {
-            if (ShardView.descriptorIn(state, child.id()) == null) {
+            if (Descriptor.storedIn(state, child.id()) == null) {
                 shard.first(child).addTo(late);
             }
         }
@@ -174,7 +174,7 @@ public final class LostShards {
     }
 
     private static Descriptor own(StateMachine state, int shard) throws IOException {
-        Descriptor own = ShardView.descriptorIn(state, shard);
+        Descriptor own = Descriptor.storedIn(state, shard);
         if (own == null) {
             throw new IOException("the restored store of shard " + shard + " has no descriptor");
         }

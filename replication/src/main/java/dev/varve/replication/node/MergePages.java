@@ -77,7 +77,7 @@ final class MergePages implements MergeHost {
         this.replica = replica;
         this.peers = peers;
         this.rate = rate;
-        this.pages = new SourcePages(replica.store(), replica.shardView(), replica::usersRevision);
+        this.pages = new SourcePages(replica.store(), ShardParts.view(replica), replica::usersRevision);
     }
 
     private static boolean is(Kind kind, RuntimeException failure) {

@@ -12,20 +12,15 @@ import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the other nodes, by this node's present replica of the root and by the catalogue. Thread-safe. */
+/** Finds the other nodes, by this node's present replica of the root and by its {@link HostedGroups}. Thread-safe. */
 final class NodeDirectory implements Directory {
 
-    private final ShardHost host;
+    private final NodeHost host;
 
     /** The transport of the root; null until the node has opened its port. */
     volatile @Nullable RaftTransport network;
 
-    /** Returns the leader of a shard, or null. */
-    volatile IntFunction<@Nullable String> leaders = _ -> null;
-
-    volatile IntConsumer doubts = _ -> {};
-
-    NodeDirectory(ShardHost host) {
+    NodeDirectory(NodeHost host) {
         this.host = host;
     }
 
@@ -46,7 +41,7 @@ final class NodeDirectory implements Directory {
     @Override
     public List<String> replicas(int shard) {
         if (shard != 0) {
-            return host.places().nodes(shard);
+            return host.groups().nodes(shard);
         }
         RootReplica root = host.rootReplica();
         return Stream.concat(Stream.of(node()), root == null ? Stream.of() : root.peers().others().stream())
@@ -56,7 +51,7 @@ final class NodeDirectory implements Directory {
     @Override
     public @Nullable String leader(int shard) {
         if (shard != 0) {
-            return leaders.apply(shard);
+            return host.groups().leader(shard);
         }
         RootReplica root = host.rootReplica();
         return root == null ? null : root.peers().leader();
@@ -64,7 +59,7 @@ final class NodeDirectory implements Directory {
 
     @Override
     public void doubt(int shard) {
-        doubts.accept(shard);
+        host.groups().doubt(shard);
     }
 
     @Override

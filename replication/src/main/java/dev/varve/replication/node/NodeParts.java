@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * @param blocking runs tasks that may wait for the disk
  * @param fetchedBytes counts the bytes of fetched checkpoints
  */
-record NodeParts(
+public record NodeParts(
         ClusterOptions options,
         StoreOptions sizes,
         Environment environment,

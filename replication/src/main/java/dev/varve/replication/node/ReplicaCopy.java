@@ -31,12 +31,12 @@ public record ReplicaCopy(
     }
 
     /**
-     * See {@link ReplicaRecoveries#saveCopy}.
+     * Saves a copy of a replica with its whole log, unless that copy exists. Returns null if the replica is empty.
      *
      * @param replica may be closed; null if the store has not been opened
      * @param writes false to only check that the copy fits
      */
-    static @Nullable ReplicaCopy of(NodeParts node, int shard, @Nullable ReplicatedStore replica, boolean writes) {
+    public static @Nullable ReplicaCopy of(NodeParts node, int shard, @Nullable ReplicatedStore replica, boolean writes) {
         SavedCopy.End end = end(replica);
         String name = name(shard);
         try {
@@ -60,7 +60,7 @@ public record ReplicaCopy(
     }
 
     /** Saves the copy, and throws if that fails. */
-    static void require(NodeParts node, int shard, @Nullable ReplicatedStore replica) throws IOException {
+    public static void require(NodeParts node, int shard, @Nullable ReplicatedStore replica) throws IOException {
         ReplicaCopy copy = of(node, shard, replica, true);
         if (copy != null && copy.trouble != null) {
             throw new IOException(copy.describeFailure());
@@ -76,7 +76,7 @@ public record ReplicaCopy(
         return shard == 0 ? "the root" : "shard " + shard;
     }
 
-    static SavedCopy.@Nullable End end(@Nullable ReplicatedStore replica) {
+    public static SavedCopy.@Nullable End end(@Nullable ReplicatedStore replica) {
         if (replica == null) {
             return null;
         }

@@ -8,18 +8,18 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Notifies each {@link ShardHost.Listener} once of the start of each replica, and once of its end. Thread-safe. */
+/** Notifies each {@link NodeHost.Listener} once of the start of each replica, and once of its end. Thread-safe. */
 final class ReplicaListeners {
 
     private static final Logger logger = LoggerFactory.getLogger(ReplicaListeners.class);
 
     @GuardedBy("this")
-    private final List<ShardHost.Listener> listeners = new ArrayList<>();
+    private final List<NodeHost.Listener> listeners = new ArrayList<>();
 
     @GuardedBy("this")
     private final Set<ShardReplica> running = new LinkedHashSet<>();
 
-    synchronized void add(ShardHost.Listener listener) {
+    synchronized void add(NodeHost.Listener listener) {
         listeners.add(listener);
         running.forEach(listener::started);
     }
@@ -34,7 +34,7 @@ final class ReplicaListeners {
         if (!running.remove(replica)) {
             return;
         }
-        for (ShardHost.Listener listener : listeners) {
+        for (NodeHost.Listener listener : listeners) {
             try {
                 listener.ended(replica);
             } catch (RuntimeException e) { // The next replica must start all the same.

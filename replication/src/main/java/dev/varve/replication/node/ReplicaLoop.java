@@ -18,7 +18,8 @@ import org.slf4j.LoggerFactory;
  * the checkpoint, and starts a new replica. It replaces a store that is given up in the same way. Owns its thread.
  * Thread-safe.
  */
-final class ReplicaLoop<R extends ReplicatedStore> {
+@SuppressWarnings("ReferenceEquality") // An order to end a replica means that very object.
+public final class ReplicaLoop<R extends ReplicatedStore> {
 
     private static final Logger logger = LoggerFactory.getLogger(ClusterNode.class);
     private static final long RETRY_SECONDS = 1;
@@ -51,7 +52,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
     private volatile @Nullable String failure;
 
     /** What follows the {@linkplain #end end} of a replica. A later constant overrides an earlier one. */
-    enum Sequel {
+    public enum Sequel {
         /** The store stays closed. */
         NONE,
         /** A copy of the store is saved. The store is then given up, and a new member starts. */
@@ -63,7 +64,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
     private record Ending(ReplicatedStore replica, Sequel sequel, String why) {}
 
     /** The steps in which the root and a shard differ. They are called one after the other. */
-    interface Source<R> {
+    public interface Source<R> {
 
         /** Opens the store in the directory, and starts its replica. */
         R start() throws IOException;
@@ -75,7 +76,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
         void began(R replica);
     }
 
-    ReplicaLoop(ClusterOptions options, int shard, Source<R> source) {
+    public ReplicaLoop(ClusterOptions options, int shard, Source<R> source) {
         this.options = options;
         this.source = source;
         this.subject = shard == 0 ? "the node" : "the replica of shard " + shard;
@@ -103,19 +104,17 @@ final class ReplicaLoop<R extends ReplicatedStore> {
     }
 
     /** Starts the thread. It opens the first replica, unless {@link #open} has done that. */
-    void start() {
+    public void start() {
         thread.start();
     }
 
     /** Returns the last replica that has started, which may be closed by now; null if none has. */
-    @Nullable
-    R replica() {
+    public @Nullable R replica() {
         return replica;
     }
 
     /** Returns why no replica can be started, or null. */
-    @Nullable
-    String failure() {
+    public @Nullable String failure() {
         return failure;
     }
 
@@ -154,7 +153,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
     }
 
     /** Closes a replica without a transfer of leadership, unless another one has followed it. Never blocks. */
-    void end(ReplicatedStore meant, Sequel sequel, String why) {
+    public void end(ReplicatedStore meant, Sequel sequel, String why) {
         ending.updateAndGet(before -> before != null && before.replica == meant && before.sequel.compareTo(sequel) > 0
                 ? before
                 : new Ending(meant, sequel, why));
@@ -264,7 +263,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
     }
 
     /** Stops the thread, and joins it. The replica runs on, and is not replaced any more. */
-    void stop() {
+    public void stop() {
         thread.stop();
         thread.join();
     }

@@ -1,5 +1,62 @@
 package dev.varve.replication.node;
 
+import java.util.function.Supplier;
+import java.util.function.LongSupplier;
+import java.util.function.IntConsumer;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Executor;
+import java.util.List;
+import dev.varve.storage.maintenance.StateSizes;
+import dev.varve.storage.log.LogState;
+import dev.varve.storage.log.Log;
+import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.files.ShippedState;
+import dev.varve.storage.files.IncomingState;
+import dev.varve.storage.StoredKeys;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.Durability;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.transfer.StateSender;
+import dev.varve.replication.transfer.StateFetcher;
+import dev.varve.replication.transfer.CatchUps;
+import dev.varve.replication.transfer.ByteRate;
+import dev.varve.replication.repair.SharedSnapshots;
+import dev.varve.replication.repair.RevisionWaits;
+import dev.varve.replication.repair.ReplicaRepair;
+import dev.varve.replication.repair.ReplicaDigests;
+import dev.varve.replication.repair.PeerRows;
+import dev.varve.replication.repair.FallbackKeys;
+import dev.varve.replication.raft.Transfers;
+import dev.varve.replication.raft.ReplicaOptions;
+import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.replication.raft.MemberStatus;
+import dev.varve.replication.members.MemberRegister;
+import dev.varve.replication.members.LogSpace;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.ClusterOptions;
+import dev.varve.replication.group.RaftProposer;
+import dev.varve.replication.group.GroupWaits;
+import dev.varve.replication.group.GroupRequests;
+import dev.varve.replication.group.FollowerDebts;
+import dev.varve.replication.group.AppliedQuestions;
+import dev.varve.commands.users.Users;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.shards.ShardView;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.operations.Times;
+import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.collections.StoredCounts;
+import dev.varve.commands.SystemRows;
+import dev.varve.commands.SequencerStats;
+import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Command;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -63,8 +120,8 @@ public final class ReplicaRecoveries {
         // A recovery may have given up a shard that is not listed, unless its own log has retired it.
         boolean isGivenUp = !places.shards().contains(shard)
                 && (last == null
-                        || last.shardView().trouble() != null
-                        || !last.shardView().descriptor().isRetired());
+                        || ShardParts.view(last).trouble() != null
+                        || !ShardParts.view(last).descriptor().isRetired());
         int epoch = isGivenUp
                 ? places.shards().stream().mapToInt(places::epoch).max().orElse(0)
                 : places.epoch(shard);
@@ -84,7 +141,16 @@ public final class ReplicaRecoveries {
         if (hosted != null && last == null && !cannotOpen) {
             throw new StoreException(Kind.OVERLOADED, "it is starting or stopping");
         }
-        return last == null || cannotOpen ? null : last.survivor();
+        if (last == null || cannotOpen) {
+            return null;
+        } else if (last instanceof HostedReplica outdated && outdated.hasLeftEpoch()) {
+            return outdated.remains();
+        } else if (last.retirement() != null || last.isClosed()) {
+            throw new StoreException(Kind.OVERLOADED, "its replica is being closed or opened");
+        }
+        return last.raft().failure() != null || last.isEmpty() || last.store().state().log().lastIndex() == 0
+                ? null
+                : Survivor.of(last, true);
     }
 
     /**
@@ -103,8 +169,22 @@ public final class ReplicaRecoveries {
             if (last == null) {
                 throw new StoreException(Kind.OVERLOADED, "node '" + host.node() + "' has not opened its replica");
             }
-            last.recover(epoch, member, newMember);
+            recover(last, epoch, member, newMember);
         });
+    }
+
+    /** @param replica may be closed */
+    private void recover(ReplicatedStore replica, int epoch, String member, String newMember) throws IOException {
+        if (replica.raft().epoch() >= epoch) {
+            return;
+        } else if (!replica.store().nodeId().equals(member) || !replica.raft().isOutdatedBy(epoch)) {
+            throw new StoreException(
+                    Kind.INVALID_ARGUMENT,
+                    "node '" + node.options().node() + "' no longer has the replica that was chosen");
+        }
+        replica.saveCopy();
+        NewEpoch.announce(node.environment().files(), replica.store().directory(), epoch, member, newMember);
+        replica.loop().end(replica, ReplicaLoop.Sequel.REOPEN, "the replica is being recovered, which takes a moment");
     }
 
     /** Returns the store that a restore has staged here for a lost shard, or null. Waits for the disk. */

@@ -1,5 +1,68 @@
 package dev.varve.replication.node;
 
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
+import java.util.function.Supplier;
+import java.util.function.LongSupplier;
+import java.util.function.IntConsumer;
+import java.util.function.Consumer;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Executor;
+import java.io.IOException;
+import dev.varve.storage.maintenance.StateSizes;
+import dev.varve.storage.log.LogState;
+import dev.varve.storage.log.Log;
+import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.files.ShippedState;
+import dev.varve.storage.files.IncomingState;
+import dev.varve.storage.engine.NewEpoch;
+import dev.varve.storage.StoredKeys;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.Store;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.Durability;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.transfer.StateSender;
+import dev.varve.replication.transfer.StateFetcher;
+import dev.varve.replication.transfer.CatchUps;
+import dev.varve.replication.transfer.ByteRate;
+import dev.varve.replication.repair.SharedSnapshots;
+import dev.varve.replication.repair.RevisionWaits;
+import dev.varve.replication.repair.ReplicaRepair;
+import dev.varve.replication.repair.ReplicaDigests;
+import dev.varve.replication.repair.PeerRows;
+import dev.varve.replication.repair.FallbackKeys;
+import dev.varve.replication.raft.Transfers;
+import dev.varve.replication.raft.ReplicaOptions;
+import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.replication.raft.MemberStatus;
+import dev.varve.replication.members.MemberRegister;
+import dev.varve.replication.members.LogSpace;
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.ClusterOptions;
+import dev.varve.replication.group.RaftProposer;
+import dev.varve.replication.group.GroupWaits;
+import dev.varve.replication.group.GroupRequests;
+import dev.varve.replication.group.FollowerDebts;
+import dev.varve.replication.group.AppliedQuestions;
+import dev.varve.commands.users.Users;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.shards.ShardView;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.operations.Times;
+import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.collections.StoredCounts;
+import dev.varve.commands.SystemRows;
+import dev.varve.commands.SequencerStats;
+import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Command;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import java.util.ArrayList;
@@ -44,6 +107,8 @@ public record ReplicaReport(
         long fetchedBytes,
         long fetchTotalBytes,
         String trouble) {
+
+    private static final Logger logger = LoggerFactory.getLogger(ReplicaReport.class);
 
     /** The trouble of a replica whose group has a higher epoch. */
     static final String OUTDATED = "the replica is from before the recovery of its shard";
@@ -144,5 +209,65 @@ public record ReplicaReport(
             members.add(in.text());
         }
         return members;
+    }
+
+    /** Looks at a replica. May wait for the disk, and for the lock of the Raft node. */
+    static ReplicaReport of(ReplicatedStore replica) {
+        String reason = replica.retirement();
+        if (reason != null || replica.isClosed()) {
+            return closed(
+                    replica.shard(), replica.store().nodeId(), State.OPENING, reason == null ? "" : reason);
+        }
+        MemberStatus status = replica.raft().status();
+        RaftConfiguration members = replica.peers().configuration();
+        StateFetcher.Progress progress = replica.fetcher().progress();
+        StateSizes.Space space = replica.store().state().sizes().space();
+        Throwable failure = replica.raft().failure();
+        String leader = replica.raft().leader();
+        long leaderIndex = leader == null
+                ? Long.MAX_VALUE
+                : replica.peers().statuses().leaderIndex(leader).orElse(Long.MAX_VALUE);
+        State state = State.RUNNING;
+        String trouble = replica.store().state().pendingSplit() != null
+                ? "links the child of a split"
+                : replica.hindrance();
+        if (failure != null) {
+            state = State.FAILED;
+            trouble = "has failed: " + failure.getMessage();
+        } else if (progress != null) {
+            state = State.FETCHING;
+            trouble = progress.toString();
+        } else if (replica.isEmpty()) {
+            state = State.EMPTY;
+        } else if (replica.raft().waitsForSpace() || replica.store().needsSpace()) {
+            trouble = "has a full disk";
+        }
+        return new ReplicaReport(
+                replica.shard(),
+                replica.store().nodeId(),
+                state,
+                leader,
+                status.term(),
+                members.voters(),
+                members.learners(),
+                !members.oldVoters().isEmpty(),
+                status.commitIndex(),
+                status.appliedIndex(),
+                replica.isServing() && (replica.leadingTerm() != 0 || status.appliedIndex() >= leaderIndex),
+                space.fileBytes(),
+                space.liveBytes(),
+                usableBytes(replica),
+                progress == null ? 0 : progress.bytes(),
+                progress == null ? 0 : progress.totalBytes(),
+                trouble);
+    }
+
+    private static long usableBytes(ReplicatedStore replica) {
+        try {
+            return replica.node().resources().roomBytes();
+        } catch (IOException e) {
+            logger.warn("cannot read the free space of {}", replica.store().directory(), e);
+            return 0;
+        }
     }
 }

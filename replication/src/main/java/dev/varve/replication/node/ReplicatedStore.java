@@ -72,7 +72,7 @@ import org.slf4j.LoggerFactory;
  * The subclasses add what only the root or only a shard has. Its {@link ReplicaLoop} replaces it as a whole.
  * Thread-safe.
  */
-abstract sealed class ReplicatedStore implements ShardReplica permits RootReplica, HostedReplica {
+public abstract class ReplicatedStore implements ShardReplica {
 
     private static final Logger logger = LoggerFactory.getLogger(ReplicatedStore.class);
 
@@ -103,7 +103,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private final GroupPeers peers;
     private final GroupRequests requests;
     private final Supplier<Users> rootUsers;
-    private final ShardView shardView;
+    private final HostedGroups.Follower follower;
     private final PeerRows peerRows;
     private final SharedSnapshots snapshots;
     private final ReplicaRepair repair;
@@ -121,7 +121,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
      * @param http returns the node's address for clients; empty if it is unknown, or of no concern to the group
      * @param hindrance returns why the replica should not lead now, or empty
      */
-    record Role(Supplier<Users> users, LongSupplier usersRevision, Supplier<String> http, Supplier<String> hindrance) {}
+    public record Role(Supplier<Users> users, LongSupplier usersRevision, Supplier<String> http, Supplier<String> hindrance) {}
 
     /**
      * Creates a replica, which votes and follows from now on; {@link #begin} must follow. It owns the store and the
@@ -129,8 +129,8 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
      *
      * @param loop replaces the replica when it has fetched a checkpoint, or has failed because of damage
      */
-    ReplicatedStore(
-            NodeParts node, ShardHost host, ReplicaLoop<?> loop, Store store, RaftTransport transport, Role role)
+    protected ReplicatedStore(
+            NodeParts node, NodeHost host, ReplicaLoop<?> loop, Store store, RaftTransport transport, Role role)
             throws IOException {
         ClusterOptions options = node.options();
         Environment environment = node.environment();
@@ -150,7 +150,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 .space()
                 .prepareFor(Math.max(
                         store.options().maxBatchBytes(), store.options().maxValueBytes()));
-        this.shardView = new ShardView(store); // Before Raft applies an entry.
+        this.follower = host.groups().follow(store); // Before Raft applies an entry.
         this.raft = ReplicaNode.start(
                 new ReplicaOptions(
                         transport.identity(),
@@ -164,7 +164,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 environment,
                 store,
                 events);
-        raft.truncation().keepWhile(() -> host.keepsLogOf(shard));
+        raft.truncation().keepWhile(() -> host.groups().keepsLogOf(shard));
         this.catchUpRate = node.resources()
                 .shared(ByteRate.class, () -> new ByteRate(environment.ticker(), options.catchUpBytesPerSecond()));
         this.fetcher = new StateFetcher(
@@ -213,9 +213,9 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     /** Lets the replica take its full part. Closes it if that fails. */
-    final void begin() {
+    public final void begin() {
         try {
-            shardView.begin();
+            follower.begin();
             listeners.started(this);
             events.begin();
             sender.start();
@@ -230,33 +230,33 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     /** Starts the regular tasks of the subclass. */
-    abstract void startRole();
+    protected abstract void startRole();
 
     /** Called when the members have changed. */
-    void changed(RaftConfiguration now) {}
+    protected void changed(RaftConfiguration now) {}
 
     /** Called when a node, perhaps this one, becomes leader. */
-    abstract void ledBy(String leader);
+    protected abstract void ledBy(String leader);
 
     /**
      * Called once for each term in which this node leads.
      *
      * @param previous the last leader that this replica knew, or null
      */
-    void elected(long term, @Nullable String previous) {}
+    protected void elected(long term, @Nullable String previous) {}
 
     /**
      * Called when this node leads in a term, and again after a failed transfer.
      *
      * @param then to be run when it may accept writes; not if the term ends before
      */
-    abstract void leading(long term, Runnable then);
+    protected abstract void leading(long term, Runnable then);
 
     /** Called in each term when the sequencer runs, but takes no commands of clients yet. Must not block. */
-    void beforeCommands() {}
+    protected void beforeCommands() {}
 
     /** Stops the tasks of the subclass. */
-    void closeRole() {}
+    protected void closeRole() {}
 
     /** Returns the memory for entries. Those in flight must fit, or Raft would refuse some after accepting others. */
     private static long logMemoryBytes(ValueLimits limits, long heapBytes) {
@@ -448,22 +448,21 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     /** Refuses all further requests, because this replica is being replaced. */
-    void retire(String reason) {
+    public void retire(String reason) {
         retirement = reason;
     }
 
     /** Returns why this replica accepts no more requests, or null. */
-    @Nullable
-    String retirement() {
+    public @Nullable String retirement() {
         return retirement;
     }
 
-    boolean isClosed() {
+    public boolean isClosed() {
         return closed;
     }
 
     /** Tells a callback why this replica accepts no more requests. Returns false if it does accept them. */
-    boolean refuses(Consumer<? super StoreException> callback) {
+    public boolean refuses(Consumer<? super StoreException> callback) {
         String reason = retirement;
         if (reason != null) {
             callback.accept(new StoreException(StoreException.Kind.NO_LEADER, reason));
@@ -487,27 +486,32 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         }
     }
 
-    NodeParts node() {
+    /** Returns why the replica should not lead now, or empty. */
+    public String hindrance() {
+        return role.hindrance().get();
+    }
+
+    public NodeParts node() {
         return node;
     }
 
-    ReplicaLoop<?> loop() {
+    public ReplicaLoop<?> loop() {
         return loop;
     }
 
-    ReplicaNode raft() {
+    public ReplicaNode raft() {
         return raft;
     }
 
-    ByteRate catchUpRate() {
+    public ByteRate catchUpRate() {
         return catchUpRate;
     }
 
-    StateFetcher fetcher() {
+    public StateFetcher fetcher() {
         return fetcher;
     }
 
-    GroupPeers peers() {
+    public GroupPeers peers() {
         return peers;
     }
 
@@ -526,8 +530,8 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     @Override
-    public ShardView shardView() {
-        return shardView;
+    public HostedGroups.Follower follower() {
+        return follower;
     }
 
     @Override
@@ -546,7 +550,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     /** Returns whether the replica is a new member of a shard that has got no data yet. */
-    boolean isEmpty() {
+    public boolean isEmpty() {
         return shard() != 0 && store.state().appliedIndex() == 0;
     }
 
@@ -571,7 +575,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     /** See {@link ReplicaHolds#leave}. Reads get as long as the store keeps a snapshot. */
-    boolean leave() {
+    public boolean leave() {
         return holds.leave(node.environment().ticker().nanos(), store.options().snapshotAge());
     }
 
@@ -606,66 +610,6 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         return successor == null
                 ? peers.leaderTransfer().toAny(reason)
                 : raft.changes().transfer(successor, reason);
-    }
-
-    /** See {@link ShardHost#report}. */
-    ReplicaReport report() {
-        String reason = retirement;
-        if (reason != null || closed) {
-            return ReplicaReport.closed(
-                    shard(), store.nodeId(), ReplicaReport.State.OPENING, reason == null ? "" : reason);
-        }
-        MemberStatus status = raft.status();
-        RaftConfiguration members = peers.configuration();
-        StateFetcher.Progress progress = fetcher.progress();
-        StateSizes.Space space = store.state().sizes().space();
-        Throwable failure = raft.failure();
-        String leader = raft.leader();
-        long leaderIndex = leader == null
-                ? Long.MAX_VALUE
-                : peers.statuses().leaderIndex(leader).orElse(Long.MAX_VALUE);
-        ReplicaReport.State state = ReplicaReport.State.RUNNING;
-        String trouble = store.state().pendingSplit() != null
-                ? "links the child of a split"
-                : role.hindrance().get();
-        if (failure != null) {
-            state = ReplicaReport.State.FAILED;
-            trouble = "has failed: " + failure.getMessage();
-        } else if (progress != null) {
-            state = ReplicaReport.State.FETCHING;
-            trouble = progress.toString();
-        } else if (isEmpty()) {
-            state = ReplicaReport.State.EMPTY;
-        } else if (raft.waitsForSpace() || store.needsSpace()) {
-            trouble = "has a full disk";
-        }
-        return new ReplicaReport(
-                shard(),
-                store.nodeId(),
-                state,
-                leader,
-                status.term(),
-                members.voters(),
-                members.learners(),
-                !members.oldVoters().isEmpty(),
-                status.commitIndex(),
-                status.appliedIndex(),
-                isServing() && (leadingTerm() != 0 || status.appliedIndex() >= leaderIndex),
-                space.fileBytes(),
-                space.liveBytes(),
-                usableBytes(),
-                progress == null ? 0 : progress.bytes(),
-                progress == null ? 0 : progress.totalBytes(),
-                trouble);
-    }
-
-    private long usableBytes() {
-        try {
-            return node.resources().roomBytes();
-        } catch (IOException e) {
-            logger.warn("cannot read the free space of {}", store.directory(), e);
-            return 0;
-        }
     }
 
     @Override
@@ -750,7 +694,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
 
     @Override
     public StoredKeys keys(Snapshot snapshot) {
-        return new FallbackKeys(store, snapshot, peerRows, shardView, revisions);
+        return new FallbackKeys(store, snapshot, peerRows, follower, revisions);
     }
 
     @Override
@@ -772,7 +716,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
 
     @Override
     public boolean isRetired() {
-        return shardView.trouble() == null && shardView.descriptor().isRetired();
+        return follower.isRetired();
     }
 
     @Override
@@ -796,37 +740,12 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         return store.state().pacer().replicaNanos();
     }
 
-    /** See {@link ReplicaRecoveries#survivor}. */
-    @Nullable
-    Survivor survivor() throws IOException {
-        if (retirement != null || closed) {
-            throw new StoreException(StoreException.Kind.OVERLOADED, "its replica is being closed or opened");
-        }
-        return raft.failure() != null || isEmpty() || store.state().log().lastIndex() == 0
-                ? null
-                : Survivor.of(this, true);
-    }
-
-    /** See {@link ReplicaRecoveries#recover}. The replica may be closed. */
-    void recover(int epoch, String member, String newMember) throws IOException {
-        if (raft.epoch() >= epoch) {
-            return;
-        } else if (!store.nodeId().equals(member) || !raft.isOutdatedBy(epoch)) {
-            throw new StoreException(
-                    StoreException.Kind.INVALID_ARGUMENT,
-                    "node '" + node.options().node() + "' no longer has the replica that was chosen");
-        }
-        saveCopy();
-        NewEpoch.announce(node.environment().files(), store.directory(), epoch, member, newMember);
-        loop.end(this, ReplicaLoop.Sequel.REOPEN, "the replica is being recovered, which takes a moment");
-    }
-
-    /** Like {@link ReplicaRecoveries#saveCopy}, but throws if that fails. The replica may be closed. */
-    void saveCopy() throws IOException {
+    /** Saves a {@link ReplicaCopy}, and throws if that fails. The replica may be closed. */
+    public void saveCopy() throws IOException {
         ReplicaCopy.require(node, shard(), this);
     }
 
-    void close() {
+    public void close() {
         if (!closed) {
             peers.stepAside();
             closeParts();
@@ -834,7 +753,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     /** Closes a replica whose group is gone or in another epoch, so that no member of its own could take over. */
-    void abandon(String reason) {
+    public void abandon(String reason) {
         retire(reason);
         if (!closed) {
             closeParts();
@@ -855,7 +774,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         store.state().log().waitNoLonger();
         link.close();
         raft.close();
-        shardView.close();
+        follower.close();
         listeners.ended(this);
     }
 }

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * The replica of the root, which is the only group of an unsharded cluster. It has the {@link ClusterMembers}, the
  * users, the level and the time of the cluster. Thread-safe.
  */
-final class RootReplica extends ReplicatedStore {
+public final class RootReplica extends ReplicatedStore {
 
     /** Interval of the checks whether a read may go on, while the level is too low. */
     private static final long LEVEL_MILLIS = 20;
@@ -45,7 +45,7 @@ final class RootReplica extends ReplicatedStore {
      */
     RootReplica(
             NodeParts node,
-            ShardHost host,
+            NodeHost host,
             ReplicaLoop<?> loop,
             Store store,
             RaftTransport transport,
@@ -68,31 +68,31 @@ final class RootReplica extends ReplicatedStore {
         this.members = new ClusterMembers(node, store, transport, book, raft(), fetcher(), peers(), known, host, http);
         hindrance.set(members::hindrance);
         this.users = new ClusterUsers(
-                raft(), known, requests(), transport, host.peers(), peers()::others, host::awaitShards);
+                raft(), known, requests(), transport, host.peers(), peers()::others, host.groups()::awaitUsers);
     }
 
     @Override
-    void startRole() {
+    protected void startRole() {
         members.start(this::giveUp);
     }
 
     /** Lets the node fetch the root again, as a new member. It keeps its replicas of shards. Never blocks. */
-    void giveUp() {
+    public void giveUp() {
         loop().end(this, ReplicaLoop.Sequel.RENEW, "the root was recovered without this node");
     }
 
     @Override
-    void changed(RaftConfiguration now) {
+    protected void changed(RaftConfiguration now) {
         members.changed(now);
     }
 
     @Override
-    void ledBy(String node) {
+    protected void ledBy(String node) {
         members.ledBy();
     }
 
     @Override
-    void elected(long term, @Nullable String previous) {
+    protected void elected(long term, @Nullable String previous) {
         NodeObserver.Predecessor fate = NodeObserver.Predecessor.UNHEARD;
         if (raft().wasHandedOver(term)) {
             fate = NodeObserver.Predecessor.HANDED_OVER;
@@ -103,12 +103,12 @@ final class RootReplica extends ReplicatedStore {
     }
 
     @Override
-    void leading(long term, Runnable then) {
+    protected void leading(long term, Runnable then) {
         members.leading(term, then);
     }
 
     @Override
-    void closeRole() {
+    protected void closeRole() {
         members.close();
     }
 
@@ -153,17 +153,16 @@ final class RootReplica extends ReplicatedStore {
                 StoreException.Kind.INVALID_ARGUMENT, "the members of the root are changed by 'varve cluster'"));
     }
 
-    ClusterMembers members() {
+    public ClusterMembers members() {
         return members;
     }
 
-    ServedUsers users() {
+    public ServedUsers users() {
         return users;
     }
 
     /** See {@link ServedStore#unready}. */
-    @Nullable
-    String unready(BooleanSupplier shardHasLeader) {
+    public @Nullable String unready(BooleanSupplier shardHasLeader) {
         String retirement = retirement();
         return retirement == null ? members.unready(shardHasLeader) : retirement;
     }

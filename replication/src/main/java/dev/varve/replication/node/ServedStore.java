@@ -23,14 +23,14 @@ public interface ServedStore extends AutoCloseable {
 
     /** Returns all replicas that run on this node now: first {@link #replica}, then those of shards. */
     default List<Replica> replicas() {
-        ShardHost host = shards();
+        NodeHost host = host();
         List<Replica> all = new ArrayList<>(List.of(replica()));
-        all.addAll(host == null ? List.of() : host.replicas());
+        all.addAll(host == null ? List.of() : host.groups().replicas());
         return all;
     }
 
-    /** Returns the host of this node's shards, also while the cluster has none. Returns null on a single server. */
-    default @Nullable ShardHost shards() {
+    /** Returns the parts of a cluster node that outlast its replicas. Returns null on a single server. */
+    default @Nullable NodeHost host() {
         return null;
     }
 

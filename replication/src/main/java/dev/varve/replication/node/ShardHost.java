@@ -1,5 +1,6 @@
 package dev.varve.replication.node;
 
+import dev.varve.storage.Store;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.users.Users;
@@ -48,10 +49,7 @@ import org.slf4j.LoggerFactory;
  * or by {@link #create}, and ends by {@link #delete}. No message of Raft creates one. The host of an unsharded cluster
  * has no thread or file, and sends nothing. Thread-safe.
  */
-public final class ShardHost {
-
-    /** Stands for a shard in {@link #transport}, and addresses a node itself. */
-    public static final int NODE = 0;
+public final class ShardHost implements HostedGroups {
 
     private static final Logger logger = LoggerFactory.getLogger(ShardHost.class);
 
@@ -59,9 +57,7 @@ public final class ShardHost {
     static final String RECOVER = "recover";
 
     private final NodeParts node;
-    private final Timers timers;
-    private final RootMembers members;
-    private final ReplicaListeners listeners = new ReplicaListeners();
+    private final NodeHost host;
 
     /** Entries are added under the monitor, and removed under {@link #orders}. */
     private final Map<Integer, HostedShard> shards = new ConcurrentHashMap<>();
@@ -69,17 +65,12 @@ public final class ShardHost {
     /** Held while a replica is created or deleted. Taken before the monitor. */
     private final Object orders = new Object();
 
-    @GuardedBy("this")
-    private final Map<Integer, CallHandler> handlers = new HashMap<>();
-
     private final Places places = new Places();
-    private final NodeDirectory directory = new NodeDirectory(this);
-    private final Peers peers;
-    private final ForwardingTurns turns;
     private final ReplicaRecoveries recoveries;
-    private final Map<Class<?>, Object> attachments = new ConcurrentHashMap<>();
     private volatile @Nullable Port port;
     private volatile BooleanSupplier knowsLeader = () -> false;
+    private volatile IntFunction<@Nullable String> leaders = _ -> null;
+    private volatile IntConsumer doubts = _ -> {};
 
     /** Null until the root has started on the present port. No shard starts before. Written under the monitor. */
     private volatile @Nullable RootView root;
@@ -87,7 +78,6 @@ public final class ShardHost {
     /** Whether the tasks of a sharded node run on the present port. Written under the monitor. */
     private volatile boolean sharded;
 
-    private volatile IntSupplier heldLevel = () -> ClusterLevel.HIGHEST;
 
     private volatile StartingReplicas starting = new StartingReplicas();
 
@@ -95,81 +85,49 @@ public final class ShardHost {
     @GuardedBy("this")
     private List<Integer> restored = List.of();
 
-    /** Learns of the replicas on this node, also of the root. Is called by one thread at a time, and must not block. */
-    public interface Listener {
-
-        /** A replica starts. It decides no command before this returns. Handlers on its transport end with it. */
-        void started(ShardReplica replica);
-
-        /** A replica has been closed. Another one of the same shard may follow. */
-        void ended(ShardReplica replica);
-    }
-
     /** The parts that end with the port of the node. */
-    private record Port(
-            RaftTransport network,
-            RaftTransport transport,
-            Map<Integer, RaftTransport> callers,
-            ShardStatuses statuses,
-            UserSpread users) {
+    private record Port(RaftTransport transport, ShardStatuses statuses, UserSpread users) {}
 
-        RaftTransport receiver(int message) {
-            return MessageIds.belongsToRoot(message) ? network : transport;
-        }
-    }
-
-    ShardHost(NodeParts node) {
-        this.node = node;
-        this.timers = new Timers(node.options().node());
-        this.members = new RootMembers(node.options().node(), this::rootReplica);
-        this.peers = new Peers(directory, node.environment().ticker(), new Tasks(node(), node.blocking()));
+    private ShardHost(NodeHost host) {
+        this.node = host.parts();
+        this.host = host;
         this.recoveries = new ReplicaRecoveries(node, this);
-        this.turns = new ForwardingTurns(
-                peers,
-                timers::schedule,
-                ForwardingTurns.Memory.of(node.environment().allocator()),
-                node.environment().heapBytes(),
-                node.environment().wallMicros());
-        serve(ForwardingTurns.CALL, turns::asked);
-        serve(ValueLimitRaising.RAISE, bytes -> valueLimit().raise(bytes));
-        serve(
-                ValueLimitRaising.CAPACITY,
-                _ -> CompletableFuture.completedFuture(valueLimit().capacityBytes()));
     }
 
-    /** Returns the turns of large commands that travel from or to this node. */
-    public ForwardingTurns turns() {
-        return turns;
+    /** Lets a node run shards. Must be called before its first replica starts. */
+    public static ShardHost install(NodeHost node) {
+        ShardHost shards = new ShardHost(node);
+        node.host(shards);
+        return shards;
     }
 
-    ValueLimitRaising valueLimit() {
-        return startedRoot().members().valueLimit();
+    /** Returns the host of a node's shards, also while the cluster has none. Returns null on a single server. */
+    public static @Nullable ShardHost of(ServedStore served) {
+        NodeHost node = served.host();
+        return node != null && node.groups() instanceof ShardHost shards ? shards : null;
     }
 
-    private RootReplica startedRoot() {
-        RootReplica replica = rootReplica();
-        if (replica == null) {
-            throw new StoreException(StoreException.Kind.OVERLOADED, "the node is starting; nothing was written");
-        }
-        return replica;
+    /** Returns the host of the shards of a node, on which it must have been installed. */
+    public static ShardHost of(ClusterNode node) {
+        return (ShardHost) node.host().groups();
     }
 
-    /** Returns the calls to other nodes, which last as long as this one. */
-    public Peers peers() {
-        return peers;
+    /** Returns the parts of the node that all its groups share. */
+    public NodeHost nodeHost() {
+        return host;
     }
 
-    /** Returns the name of this node. */
+    /** See {@link NodeHost#node}. */
     public String node() {
-        return node.options().node();
+        return host.node();
     }
 
-    /** Returns the election timeout of this node. */
-    public int electionMillis() {
-        return node.options().electionMillis();
+    /** See {@link NodeHost#peers}. */
+    public Peers peers() {
+        return host.peers();
     }
 
-    /** Returns whether this node has applied the split that enables shards, or has a replica of a shard. */
+    @Override
     public boolean isSharded() {
         return sharded;
     }
@@ -202,7 +160,7 @@ public final class ShardHost {
         return view == null ? null : view.replica();
     }
 
-    /** Returns the replicas of shards that run on this node now, without the root. */
+    @Override
     public List<ShardReplica> replicas() {
         return List.copyOf(running());
     }
@@ -218,59 +176,9 @@ public final class ShardHost {
         return running;
     }
 
-    /** Adds a listener, and notifies it of the replicas that run already. */
-    public void listen(Listener listener) {
-        listeners.add(listener);
-    }
-
-    /**
-     * Returns a transport that calls a shard on any node, or with {@link #NODE} that node itself. It may be replaced
-     * later, so callers must not keep it.
-     */
-    public RaftTransport transport(int shard) {
-        Port open = Objects.requireNonNull(port, "the node has no port yet");
-        RaftTransport known = open.callers.get(shard);
-        return known != null
-                ? known
-                : open.callers.computeIfAbsent(shard, id -> open.transport.calling(Envelope.of(id)));
-    }
-
-    /** Drops what this node keeps for its calls to shards that are gone. */
-    public void forgetGone() {
-        Port open = port;
-        if (open == null) {
-            return;
-        }
-        for (int shard : List.copyOf(open.callers.keySet())) {
-            if (places.isGone(shard)) {
-                open.callers.remove(shard);
-                peers.places().forget(shard);
-            }
-        }
-    }
-
-    /** Returns the timers that end only with the node, and not with its port. */
-    public Timers timers() {
-        return timers;
-    }
-
-    /** Registers the handler for calls to this {@linkplain #NODE node itself}, as long as the node runs. */
-    public synchronized void handle(int number, CallHandler handler) {
-        handlers.put(number, handler);
-        Port open = port;
-        if (open != null) {
-            open.receiver(number).handle(number, handler);
-        }
-    }
-
-    /** Answers a message to this {@linkplain #NODE node itself}, as long as the node runs. */
-    public <Q, A> void serve(Rpc<Q, A> rpc, Rpc.Handler<Q, A> handler) {
-        handle(rpc.number(), rpc.handledBy(handler));
-    }
-
     /** Answers a message to each replica of a shard on this node, as long as the node runs. */
     public <Q, A> void serveShards(Rpc<Q, A> rpc, BiFunction<ShardReplica, Q, CompletableFuture<A>> handler) {
-        listen(new Listener() {
+        host.listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
                 if (replica.shard() != 0) {
@@ -281,6 +189,11 @@ public final class ShardHost {
             @Override
             public void ended(ShardReplica replica) {}
         });
+    }
+
+    /** Drops what this node keeps for its calls to shards that are gone. */
+    public void forgetGone() {
+        host.forget(places::isGone);
     }
 
     /** Sets the source of the shards of the cluster. Until then the host knows only those on this node. */
@@ -297,28 +210,28 @@ public final class ShardHost {
      */
     public void findLeadersBy(BooleanSupplier ofAnyShard, IntFunction<@Nullable String> ofShard, IntConsumer doubt) {
         knowsLeader = ofAnyShard;
-        directory.leaders = ofShard;
-        directory.doubts = doubt;
+        leaders = ofShard;
+        doubts = doubt;
     }
 
-    /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
+    @Override
+    public @Nullable String leader(int shard) {
+        return leaders.apply(shard);
+    }
+
+    @Override
+    public void doubt(int shard) {
+        doubts.accept(shard);
+    }
+
+    @Override
     public boolean knowsLeader() {
         return knowsLeader.getAsBoolean();
     }
 
     /** Returns whether this node knows the leader of one shard. */
     public boolean knowsLeader(int shard) {
-        return directory.leaders.apply(shard) != null;
-    }
-
-    /** Keeps an object of a higher module for the life of the node, so that any code with the node can find it. */
-    public void attach(Object part) {
-        attachments.put(part.getClass(), part);
-    }
-
-    /** Returns the {@linkplain #attach attached} object of a class, or null. */
-    public <T> @Nullable T attached(Class<T> type) {
-        return type.cast(attachments.get(type));
+        return leader(shard) != null;
     }
 
     /** Returns the users of the root; null until it has started. */
@@ -330,11 +243,6 @@ public final class ShardHost {
     /** Returns what asks the shards to take the users. It may be replaced later, so callers must not keep it. */
     public UserSpread userSpread() {
         return Objects.requireNonNull(port, "the node has no port yet").users;
-    }
-
-    /** Returns the members of the root. */
-    public RootMembers members() {
-        return members;
     }
 
     /** Returns whether this node has or had a replica of a shard. If so, no split links one. Waits for the disk. */
@@ -349,7 +257,7 @@ public final class ShardHost {
     public @Nullable ReplicaReport report(int shard) {
         if (shard == 0) {
             RootReplica replica = rootReplica();
-            return replica == null ? null : replica.report();
+            return replica == null ? null : ReplicaReport.of(replica);
         }
         HostedShard hosted = shards.get(shard);
         return hosted == null ? null : hosted.report();
@@ -371,7 +279,7 @@ public final class ShardHost {
     public Map<Integer, PreparedKeys.Waiting> oldestPrepared() {
         Map<Integer, PreparedKeys.Waiting> rows = new TreeMap<>();
         for (ShardReplica replica : replicas()) {
-            PreparedKeys.Waiting row = replica.shardView().prepared().oldest();
+            PreparedKeys.Waiting row = ShardParts.view(replica).prepared().oldest();
             if (row != null && replica.leadingTerm() != 0) {
                 rows.put(replica.shard(), row);
             }
@@ -530,21 +438,34 @@ public final class ShardHost {
         }
     }
 
-    // ------------------------------------------------------------------------------------- for the node and its
-    // replicas
+    // ---- For the node and its replicas ----
 
-    /** Called when the node has opened its port. */
-    synchronized void listening(RaftTransport network) {
-        RaftTransport transport = network.serving(Envelope.NODE);
-        Port open = new Port(
-                network,
+    @Override
+    public synchronized void listening(RaftTransport transport) {
+        port = new Port(
                 transport,
-                new ConcurrentHashMap<>(),
                 new ShardStatuses(transport, this::running),
-                new UserSpread(peers, places, this::usersRevisionOfLeader));
-        handlers.forEach((number, handler) -> open.receiver(number).handle(number, handler));
-        port = open;
-        directory.network = network;
+                new UserSpread(peers(), places, this::usersRevisionOfLeader));
+    }
+
+    @Override
+    public Follower follow(Store store) {
+        return new ShardParts(store);
+    }
+
+    @Override
+    public List<String> nodes(int shard) {
+        return places.nodes(shard);
+    }
+
+    @Override
+    public List<Integer> groupsOn(String name) {
+        return places.shards().stream().filter(shard -> nodes(shard).contains(name)).toList();
+    }
+
+    @Override
+    public boolean holdsJoins() {
+        return places.holdsJoins();
     }
 
     private long usersRevisionOfLeader() {
@@ -554,8 +475,8 @@ public final class ShardHost {
                 : replica.users().known().table().revision();
     }
 
-    /** Called when a replica of the root has started. Opens the shards in the directory, each on its own thread. */
-    synchronized void began(RootReplica replica) throws IOException {
+    @Override
+    public synchronized void rootStarted(RootReplica replica) throws IOException {
         RootView view = root;
         if (view != null) {
             view.replace(replica);
@@ -585,8 +506,8 @@ public final class ShardHost {
         });
     }
 
-    /** Called when a replica has passed a split. Starts the child, if this node has it. */
-    synchronized void split(int child, boolean stands) {
+    @Override
+    public synchronized void split(int child, boolean stands) {
         try {
             beSharded();
             start(child, stands);
@@ -644,21 +565,17 @@ public final class ShardHost {
         return shards.get(shard);
     }
 
-    ReplicaListeners listeners() {
-        return listeners;
-    }
-
     ShardPlaces places() {
         return places;
     }
 
-    /** Returns whether a replica must keep its log, because other nodes may still need a split in it. */
-    boolean keepsLogOf(int shard) {
+    @Override
+    public boolean keepsLogOf(int shard) {
         return !shards.isEmpty() && running().stream().anyMatch(child -> child.awaitsLinksOf(shard));
     }
 
-    /** See {@link UserSpread#await}. */
-    void awaitShards(long revision, long timeoutMillis, Consumer<List<Integer>> lacking) {
+    @Override
+    public void awaitUsers(long revision, long timeoutMillis, Consumer<List<Integer>> lacking) {
         RootReplica replica = rootReplica();
         if (replica == null || sharded || replica.store().state().isSharded()) {
             userSpread().await(revision, timeoutMillis, lacking);
@@ -667,19 +584,8 @@ public final class ShardHost {
         }
     }
 
-    /** Keeps the cluster from rising above a level, which the supplier returns without blocking. */
-    public void holdLevelAt(IntSupplier level) {
-        heldLevel = level;
-    }
-
-    /** Returns the highest level that this node can read and allows. */
-    int allowedLevel() {
-        return Math.min(node.options().profile().maxLevel(), heldLevel.getAsInt());
-    }
-
-    /** Returns why this node is not ready although its root is, or null. */
-    @Nullable
-    String unready() {
+    @Override
+    public @Nullable String unready() {
         StartingReplicas replicas = starting;
         RootReplica replica = rootReplica();
         if (replica != null && !sharded && !replica.store().state().isSharded()) {
@@ -690,22 +596,22 @@ public final class ShardHost {
                 : "the node waits for the leader of the root to log the time";
     }
 
-    /** See {@link ServedStore#isCatchingUp}. */
-    boolean isCatchingUp() {
+    @Override
+    public boolean isCatchingUp() {
         return unready() != null && !starting.hasFailures();
     }
 
-    /** Hands over all groups that this node leads, in parallel, and waits for the transfers. */
-    void stepAside(ReplicatedStore rootReplica) {
+    @Override
+    public void stepAside(Runnable ofRoot) {
         List<Runnable> transfers = running().stream()
                 .filter(replica -> replica.leadingTerm() != 0)
                 .<Runnable>map(replica -> replica.peers()::stepAside)
                 .toList();
-        sideBySide(transfers, rootReplica.peers()::stepAside);
+        sideBySide(transfers, ofRoot);
     }
 
-    /** Closes all shards. They start again with the next root. */
-    void close() {
+    @Override
+    public void close() {
         synchronized (orders) {
             synchronized (this) {
                 root = null;
@@ -717,10 +623,6 @@ public final class ShardHost {
                             .toList(),
                     () -> {});
             shards.clear();
-            Port open = port;
-            if (open != null) {
-                open.transport.close();
-            }
         }
     }
 

@@ -23,12 +23,12 @@ public interface ShardReplica extends Replica {
     /** Returns the writes and reads of the group. */
     GroupRequests requests();
 
-    /** Returns the descriptor and the prepared keys, which a reader checks after it has read. */
-    ShardView shardView();
+    /** Returns what {@link HostedGroups#follow} has added to this replica. */
+    HostedGroups.Follower follower();
 
     @Override
     default Descriptor descriptor() {
-        return shardView().descriptor();
+        return follower().descriptor();
     }
 
     /** Returns the name of the node that leads the group; null if it is unknown. */

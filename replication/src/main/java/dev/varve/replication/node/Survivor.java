@@ -62,12 +62,12 @@ public record Survivor(
     static Survivor of(ReplicatedStore replica, boolean runs) throws IOException {
         StateMachine state = replica.store().state();
         LogState end = state.log().state();
-        if (replica.shardView().trouble() != null) {
+        if (ShardParts.view(replica).trouble() != null) {
             throw new StoreException(StoreException.Kind.IO, "the replica cannot read its descriptor");
         }
         long applied = state.appliedIndex(); // First, so that no entry is missed while the replica applies its log.
-        Descriptor descriptor = replica.shardView().descriptor();
-        Rest rest = new Rest(descriptor, replica.shardView().prepared().frozenBy(), end.timeMicros());
+        Descriptor descriptor = ShardParts.view(replica).descriptor();
+        Rest rest = new Rest(descriptor, ShardParts.view(replica).prepared().frozenBy(), end.timeMicros());
         Optional.ofNullable(state.pendingSplit()).ifPresent(split -> rest.children.add(split.child()));
         for (long index = applied + 1; index <= end.lastIndex(); index++) {
             LogEntry entry = state.log().entry(index);

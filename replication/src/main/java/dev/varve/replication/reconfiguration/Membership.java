@@ -1,10 +1,10 @@
 package dev.varve.replication.reconfiguration;
 
+import java.util.function.Function;
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Sender;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.KnownMembers;
@@ -85,7 +85,7 @@ public final class Membership {
     private final AwaitedNodes awaited;
     private final MemberEvents events;
     private final Users users;
-    private final ShardPlaces shards;
+    private final Function<String, List<Integer>> shardsOn;
 
     /**
      * The nodes that are being changed here, with the term in which the change started. Each node has one change at a
@@ -93,7 +93,7 @@ public final class Membership {
      */
     private final Map<String, Long> changing = new ConcurrentHashMap<>();
 
-    /** @param shards a node with a replica of one of them is not removed */
+    /** @param shardsOn returns the shards of which a node has a replica. Such a node is not removed */
     public Membership(
             ReplicaNode replica,
             LeaderTransfer leaderTransfer,
@@ -104,7 +104,7 @@ public final class Membership {
             AwaitedNodes awaited,
             MemberEvents events,
             Users users,
-            ShardPlaces shards) {
+            Function<String, List<Integer>> shardsOn) {
         this.replica = replica;
         this.leaderTransfer = leaderTransfer;
         this.peers = peers;
@@ -114,7 +114,7 @@ public final class Membership {
         this.awaited = awaited;
         this.events = events;
         this.users = users;
-        this.shards = shards;
+        this.shardsOn = shardsOn;
         transport.handle(CALL.number(), CALL.handledBy(request -> peers.tasks().start(() -> lead(request))));
     }
 
@@ -348,8 +348,7 @@ public final class Membership {
     }
 
     private @Nullable String replicasOn(String node) {
-        List<String> there = shards.shards().stream()
-                .filter(shard -> shards.nodes(shard).contains(node))
+        List<String> there = shardsOn.apply(node).stream()
                 .map(String::valueOf)
                 .toList();
         return there.isEmpty()

@@ -1,7 +1,6 @@
 package dev.varve.replication.repair;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.repair.PeerRows.Fetched;
 import dev.varve.replication.repair.PeerRows.Page;
 import dev.varve.storage.KeyRange;
@@ -34,14 +33,28 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FallbackKeys implements StoredKeys {
 
+    /** What a shard knows beyond its store. The defaults describe a group that has all keys. */
+    public interface Ownership {
+
+        /** Returns whether a key still belongs to the group. */
+        default boolean owns(byte[] key) {
+            return true;
+        }
+
+        /** Returns whether a range belongs to the group, and no write across shards may change it up to a revision. */
+        default boolean isSettled(KeyRange range, long revision) {
+            return true;
+        }
+    }
+
     private final Store store;
     private final Snapshot snapshot;
     private final StoredKeys local;
     private final PeerRows peers;
-    private final ShardView shard;
+    private final Ownership shard;
     private final RevisionWaits revisions;
 
-    public FallbackKeys(Store store, Snapshot snapshot, PeerRows peers, ShardView shard, RevisionWaits revisions) {
+    public FallbackKeys(Store store, Snapshot snapshot, PeerRows peers, Ownership shard, RevisionWaits revisions) {
         this.store = store;
         this.snapshot = snapshot;
         this.local = StoredKeys.of(snapshot);
@@ -184,8 +197,7 @@ public final class FallbackKeys implements StoredKeys {
         if (keyspace == Frames.USER) {
             // A write across shards deletes under its commit revision, which can lie before the snapshot.
             return part -> part.isEmpty()
-                    || (shard.descriptor().has(part)
-                            && !shard.prepared().mayHave(part, revision())
+                    || (shard.isSettled(part, revision())
                             && !store.state().recentDeletes().mayHave(part.start(), part.end(), revision(), () -> {}));
         }
         // Each change of a row writes the head. Only the rows of a key that has left the shard may go before it.
@@ -194,7 +206,7 @@ public final class FallbackKeys implements StoredKeys {
                 .entries();
         boolean isUnchanged = !head.isEmpty()
                 && !isNewer(head.getFirst())
-                && shard.descriptor().has(key);
+                && shard.owns(key);
         return part -> isUnchanged || part.isEmpty();
     }
 

@@ -62,7 +62,7 @@ public final class ClusterUsers implements ServedUsers {
     /** True once this node has applied all changes of users that it must not miss. */
     private volatile boolean complete;
 
-    /** Waits until all shards have a change; see {@link UserSpread#await}. */
+    /** Waits until all shards have a change. */
     @FunctionalInterface
     public interface Shards {
         void await(long revision, long timeoutMillis, Consumer<List<Integer>> lacking);

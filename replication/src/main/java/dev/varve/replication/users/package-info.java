@@ -9,9 +9,9 @@
  *       {@link dev.varve.replication.users.ClusterUsers} in a cluster. The latter takes a change on any node, and asks
  *       the leader.
  *   <li>{@link dev.varve.replication.users.UserWriter} decides the changes on the leader, one after another.
- *   <li>{@link dev.varve.replication.users.UserSpread} asks each shard to note a change.
- *       {@link dev.varve.replication.users.ShardUsers} writes that row, and holds the shard back until the
- *       {@link dev.varve.replication.users.RootUsers} of its node have the change.
+ *   <li>{@code UserSpread} asks each shard to note a change.
+ *       {@code ShardUsers} writes that row, and holds the shard back until the
+ *       {@code RootUsers} of its node have the change.
  *   <li>{@link dev.varve.replication.users.SecretQuestions} asks all members when a secret was last used.
  * </ol>
  */

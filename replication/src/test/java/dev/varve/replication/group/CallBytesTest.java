@@ -20,7 +20,6 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.scans.CursorQuestions;
 import dev.varve.replication.users.ClusterUsers;
 import dev.varve.replication.users.SecretQuestions;
-import dev.varve.replication.users.ShardUsers;
 import dev.varve.storage.StoreException;
 import dev.varve.testkit.GoldenFile;
 import java.io.IOException;
@@ -68,8 +67,6 @@ class CallBytesTest {
         answer("limit for values raised", ValueLimitRaising.RAISE, 24 << 20);
         request("turn", ForwardingTurns.CALL, new ForwardingTurns.Request("a/1", 10 << 20, true, Tenant.user("u")));
         answer("turn begun", ForwardingTurns.CALL, Empty.EMPTY);
-        request("users of a shard", ShardUsers.WRITE, new ShardUsers.Request(5, 0));
-        request("users of a child", ShardUsers.WRITE_FOR_CHILD, new ShardUsers.Request(5, 8));
         GoldenFile.compare("calls.txt", lines.toString());
     }
 

@@ -35,6 +35,16 @@ final class HostedShards {
         this.cluster = cluster;
     }
 
+    /** Starts a cluster whose nodes run shards. */
+    static InProcessCluster cluster() throws Exception {
+        return InProcessCluster.with(ShardHost::install);
+    }
+
+    /** Like {@link #cluster}, with leaders that outlast short stalls of the machine. */
+    static InProcessCluster calmCluster() throws Exception {
+        return InProcessCluster.calmWith(InProcessCluster.RETENTION_BYTES, ShardHost::install);
+    }
+
     static long soon() {
         return System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
     }
@@ -52,7 +62,7 @@ final class HostedShards {
     }
 
     ShardHost host(String node) {
-        return cluster.node(node).shards();
+        return ShardHost.of(cluster.node(node));
     }
 
     /** Waits until a node runs a replica. */

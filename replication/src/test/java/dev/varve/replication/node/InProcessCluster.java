@@ -58,7 +58,7 @@ public final class InProcessCluster implements AutoCloseable {
 
     public static final List<String> NAMES = List.of("n1", "n2", "n3");
     public static final Path DATA = Path.of("/data");
-    private static final long RETENTION_BYTES = 64 << 20;
+    public static final long RETENTION_BYTES = 64 << 20;
     public static final StoreOptions SIZES = StoreOptions.defaults()
             .withSegmentBytes(1 << 20)
             .withMemtableBytes(1 << 20)
@@ -98,13 +98,13 @@ public final class InProcessCluster implements AutoCloseable {
     volatile Runnable beforeTask = () -> {};
 
     /** Runs on the thread that calls a disk, before that disk is locked. */
-    volatile Runnable beforeDiskCall = () -> {};
+    public volatile Runnable beforeDiskCall = () -> {};
 
     /** Gets the name of the node before a merge or garbage collection creates a file there. */
     volatile Consumer<String> beforeMergeFile = node -> {};
 
-    /** Runs for each node that starts from now on, before its replicas do. */
-    volatile Consumer<ShardHost> install = host -> {};
+    /** Runs for each node that starts, before its replicas do. */
+    private final Consumer<NodeHost> install;
 
     /** How long each sync takes on the disk of a node, if not no time at all. */
     private final Map<String, Long> syncNanos = new ConcurrentHashMap<>();
@@ -140,7 +140,7 @@ public final class InProcessCluster implements AutoCloseable {
             Consumer<SimulatedFileSystem> disk,
             int electionMillis)
             throws Exception {
-        this(retentionBytes, damaged, prepare, disk, electionMillis, ClusterLevel.HIGHEST);
+        this(retentionBytes, damaged, prepare, disk, electionMillis, ClusterLevel.HIGHEST, _ -> {});
     }
 
     private InProcessCluster(
@@ -149,9 +149,10 @@ public final class InProcessCluster implements AutoCloseable {
             Consumer<Environment> prepare,
             Consumer<SimulatedFileSystem> disk,
             int electionMillis,
-            int maxLevel)
+            int maxLevel, Consumer<NodeHost> install)
             throws Exception {
         LATEST.set(this);
+        this.install = install;
         NAMES.forEach(name -> maxLevels.put(name, maxLevel));
         this.retentionBytes = retentionBytes;
         this.electionMillis = electionMillis;
@@ -167,7 +168,7 @@ public final class InProcessCluster implements AutoCloseable {
     /** Starts a cluster whose nodes allow only the base level. */
     static InProcessCluster atBaseLevel() throws Exception {
         return new InProcessCluster(
-                RETENTION_BYTES, null, _ -> {}, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, ClusterLevel.BASE);
+                RETENTION_BYTES, null, _ -> {}, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, ClusterLevel.BASE, _ -> {});
     }
 
     /** Grows a cluster from a store that has a key as its own value. Its nodes allow no rise, and are not ready. */
@@ -177,7 +178,7 @@ public final class InProcessCluster implements AutoCloseable {
                 store.put(key, key);
             }
         };
-        return new InProcessCluster(RETENTION_BYTES, null, prepare, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, 0);
+        return new InProcessCluster(RETENTION_BYTES, null, prepare, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, 0, _ -> {});
     }
 
     /** Starts a cluster whose disks have this size. */
@@ -204,8 +205,20 @@ public final class InProcessCluster implements AutoCloseable {
         return new InProcessCluster(retentionBytes, damaged, environment -> {}, disk -> {}, CALM_ELECTION_MILLIS);
     }
 
+    /** Starts a cluster, and passes each node that starts to a feature. */
+    public static InProcessCluster with(Consumer<NodeHost> install) throws Exception {
+        return new InProcessCluster(
+                RETENTION_BYTES, null, _ -> {}, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, ClusterLevel.HIGHEST, install);
+    }
+
+    /** Like {@link #with}, for a {@linkplain #calm calm} cluster that keeps so much log. */
+    public static InProcessCluster calmWith(long retentionBytes, Consumer<NodeHost> install) throws Exception {
+        return new InProcessCluster(
+                retentionBytes, null, _ -> {}, _ -> {}, CALM_ELECTION_MILLIS, ClusterLevel.HIGHEST, install);
+    }
+
     /** Starts all nodes, which wait for each other, and waits until they are members and know who leads. */
-    void startAll() throws Exception {
+    public void startAll() throws Exception {
         Map<String, Future<ClusterNode>> starting = new TreeMap<>();
         for (String name : NAMES) {
             starting.put(name, threads.submit(() -> create(name)));
@@ -236,7 +249,7 @@ public final class InProcessCluster implements AutoCloseable {
     }
 
     /** A node is started with {@code --force-new-cluster} from now on. */
-    void force(String name) {
+    public void force(String name) {
         forced = name;
     }
 
@@ -365,7 +378,7 @@ public final class InProcessCluster implements AutoCloseable {
                     }
                 },
                 words -> {},
-                host -> install.accept(host));
+                install);
     }
 
     public ClusterNode node(String name) {
@@ -388,19 +401,19 @@ public final class InProcessCluster implements AutoCloseable {
         }
     }
 
-    void stopAll() {
+    public void stopAll() {
         NAMES.forEach(this::stop);
     }
 
     /** A disk has no more space than it uses now, or as much as it wants. */
-    void setFull(String name, boolean full) throws IOException {
+    public void setFull(String name, boolean full) throws IOException {
         SimulatedFileSystem disk = disk(name);
         long used = full ? SimulatedFileSystem.UNBOUNDED - disk.usableBytes(DATA) : SimulatedFileSystem.UNBOUNDED;
         disk.setCapacityBytes(used);
     }
 
     /** Sets the wall clock of a node ahead of the machine's. */
-    void setForward(String name, Duration duration) {
+    public void setForward(String name, Duration duration) {
         forward.put(name, duration);
     }
 

@@ -140,10 +140,8 @@ class MergeTest {
 
     @BeforeEach
     void split() throws Exception {
-        cluster = new InProcessCluster();
+        cluster = InProcessCluster.with(node -> install(ShardHost.install(node)));
         shards = new HostedShards(cluster);
-        cluster.install = this::install;
-        NAMES.forEach(node -> install(shards.host(node)));
         shards.enable();
         List<String> members = shards.report("n1", LOWER).voters();
         until(
@@ -156,11 +154,11 @@ class MergeTest {
         Calls calls = new Calls();
         hosts.put(host.node(), host);
         host.use(calls);
-        host.listen(new ShardHost.Listener() {
+        host.nodeHost().listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
                 if (replica.shard() != 0) {
-                    var _ = replica.requests().shard(calls, new ThreadShare(2), _ -> {});
+                    ShardParts.serve(replica, calls, new ThreadShare(2), () -> {});
                 }
             }
 
@@ -185,7 +183,7 @@ class MergeTest {
     }
 
     private static ShardLeader of(ShardReplica replica) {
-        return Objects.requireNonNull(replica.requests().shardLeader());
+        return Objects.requireNonNull(ShardParts.leader(replica));
     }
 
     private interface Order {
@@ -265,7 +263,7 @@ class MergeTest {
         return new MergePlan(
                 job,
                 MERGED,
-                shards.replica("n1", target).shardView().descriptor().version(),
+                ShardParts.view(shards.replica("n1", target)).descriptor().version(),
                 known.get(source),
                 0);
     }
@@ -287,7 +285,7 @@ class MergeTest {
         until(
                 "the source has a later row of users",
                 () -> HostedShards.<Boolean>result(
-                        done -> cluster.node("n1").shards().userSpread().require(UPPER, usersRevision, done)));
+                        done -> ShardHost.of(cluster.node("n1")).userSpread().require(UPPER, usersRevision, done)));
         List<Future<?>> writers = List.of(writeAllTheTime("a"), writeAllTheTime("z"));
         MergePlan plan = plan(1, LOWER, UPPER);
 
@@ -312,7 +310,7 @@ class MergeTest {
                     assertThat(merged.keyRevision(bytes(key))).as(key).isEqualTo(revision));
             assertThat(merged.get(bytes("x29"))).hasSize(200_000);
             assertThat(shards.replica(node, MERGED).usersRevision()).isGreaterThanOrEqualTo(usersRevision);
-            assertThat(shards.replica(node, MERGED).shardView().intake()).isNull();
+            assertThat(ShardParts.view(shards.replica(node, MERGED)).intake()).isNull();
             assertThatAllNameOneRevision(node);
         }
         assertThat(submit(put("x7", "x7", 200_000))).as("a repetition").isEqualTo(revisions.get("x7"));
@@ -327,11 +325,11 @@ class MergeTest {
 
     private void assertThatAllNameOneRevision(String node) {
         Merge merge = Objects.requireNonNull(
-                shards.replica(node, MERGED).shardView().descriptor().mergedFrom());
-        long revision = shards.replica(node, MERGED).shardView().mergeRevision(merge);
+                ShardParts.view(shards.replica(node, MERGED)).descriptor().mergedFrom());
+        long revision = ShardParts.view(shards.replica(node, MERGED)).mergeRevision(merge);
         for (int retired : List.of(LOWER, UPPER)) {
             var _ = current(node, retired);
-            assertThat(shards.replica(node, retired).shardView().mergeRevision(merge))
+            assertThat(ShardParts.view(shards.replica(node, retired)).mergeRevision(merge))
                     .isPositive()
                     .isEqualTo(revision);
         }
@@ -341,7 +339,7 @@ class MergeTest {
         return new MergePages(
                 (HostedReplica) shards.replica("n1", LOWER),
                 shards.host("n1").peers(),
-                shards.host("n1").timers(),
+                shards.host("n1").nodeHost().timers(),
                 new ByteRate(Ticker.system(), 1));
     }
 
@@ -394,7 +392,7 @@ class MergeTest {
         for (String node : NAMES) {
             assertThat(current(node, UPPER).get(bytes("c1"))).isNull();
             assertThat(current(node, UPPER).get(bytes("x1"))).isNotNull();
-            assertThat(shards.replica(node, UPPER).shardView().intake()).matches(intake -> !intake.isOpen());
+            assertThat(ShardParts.view(shards.replica(node, UPPER)).intake()).matches(intake -> !intake.isOpen());
         }
     }
 }

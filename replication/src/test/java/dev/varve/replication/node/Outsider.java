@@ -1,7 +1,6 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.users.Users;
-import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
@@ -133,20 +132,7 @@ public final class Outsider implements AutoCloseable {
                 new AwaitedNodes(store.state(), register),
                 new MemberEvents(NodeObserver.NONE),
                 new Users(store.state(), () -> 0, Runnable::run),
-                new NoShards());
-    }
-
-    private static final class NoShards implements ShardPlaces {
-
-        @Override
-        public List<Integer> shards() {
-            return List.of();
-        }
-
-        @Override
-        public List<String> nodes(int shard) {
-            return List.of();
-        }
+                _ -> List.of());
     }
 
     @Override

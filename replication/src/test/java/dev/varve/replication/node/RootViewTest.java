@@ -9,7 +9,7 @@ class RootViewTest {
     /** Without that time, a leader of a shard decides nothing. */
     @Test
     void aRestartedNodeLearnsTheTimeOfARootWhoseSyncsTakeOverASecond() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = HostedShards.cluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String restarted = cluster.other(cluster.awaitLeader(null));

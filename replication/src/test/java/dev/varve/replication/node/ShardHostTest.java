@@ -52,7 +52,7 @@ class ShardHostTest {
 
     @Test
     void everyNodeLinksTheChildOfASplitAndTheLeaderOfTheParentLeadsIt() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             List<String> events = listen(shards.host("n2"));
             long before = shards.put("n1", 0, "x");
@@ -101,7 +101,7 @@ class ShardHostTest {
 
     private static List<String> listen(ShardHost host) {
         List<String> events = new CopyOnWriteArrayList<>();
-        host.listen(new ShardHost.Listener() {
+        host.nodeHost().listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
                 events.add("started " + replica.shard());
@@ -123,7 +123,7 @@ class ShardHostTest {
     @Test
     void aStalledShardHoldsUpNeitherTheRootNorAnotherShard() throws Exception {
         CompletableFuture<Void> free = new CompletableFuture<>();
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             shards.split(1, "m", 2);
@@ -142,7 +142,7 @@ class ShardHostTest {
                 CallFuture last = new CallFuture();
                 for (int i = 0; i < 1100; i++) {
                     last = new CallFuture();
-                    shards.host(follower).transport(1).call(leader, MESSAGE, new byte[0], 60_000, last);
+                    shards.host(follower).nodeHost().transport(1).call(leader, MESSAGE, new byte[0], 60_000, last);
                 }
                 assertThatThrownBy(last::get).hasMessageContaining("too many calls for shard 1");
 
@@ -159,7 +159,7 @@ class ShardHostTest {
 
     @Test
     void aStartingNodeOpensItsShardsButDecidesNothingWithoutTheTimeOfTheRoot() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = HostedShards.cluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             shards.split(1, "m", 2);
@@ -201,7 +201,7 @@ class ShardHostTest {
 
     @Test
     void shardsGoByTheTimeOfARootThatWasReplacedAndNoNodeFoundsItAgain() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm(1 << 20, null)) {
+        try (InProcessCluster cluster = InProcessCluster.calmWith(1 << 20, ShardHost::install)) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String leader = shards.leader("n1", 0);
@@ -251,7 +251,7 @@ class ShardHostTest {
 
     @Test
     void aReplicaMovesByAFetchedCheckpointAndOneChangeOfMembers() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String source = shards.leader("n1", 1);
@@ -299,7 +299,7 @@ class ShardHostTest {
 
     @Test
     void aSplitWaitsForSpaceAlsoAcrossARestart() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String leader = shards.leader("n1", 1);
@@ -349,7 +349,7 @@ class ShardHostTest {
     @Test
     void shardsGoByTheUsersOfTheRootAndServeNothingLaterOnANodeThatLacksThem() throws Exception {
         CompletableFuture<Void> free = new CompletableFuture<>();
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String leader = shards.leader("n1", 1);
@@ -399,7 +399,7 @@ class ShardHostTest {
 
     @Test
     void aStartingNodeIsNotReadyUntilItsShardHasCaughtUp() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String late = cluster.other(shards.leader("n1", 1), shards.leader("n1", 0));
@@ -430,7 +430,7 @@ class ShardHostTest {
 
     @Test
     void aDamagedShardFailsAloneAndIsFetchedAgainWithRebuild() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String leader = shards.leader("n1", 1);
@@ -466,7 +466,7 @@ class ShardHostTest {
 
     @Test
     void noNodeJoinsWhileJoinsAreHeldAndTheSixthOneIsALearnerWithoutShards() throws Exception {
-        try (InProcessCluster cluster = InProcessCluster.calm()) {
+        try (InProcessCluster cluster = HostedShards.calmCluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             String leader = shards.leader("n1", 0);
@@ -515,7 +515,7 @@ class ShardHostTest {
                     failure(done -> cluster.node(leader).change(MemberChange.PROMOTE, "n6", ADMIN, soon(), done));
             assertThat(refusal).hasMessageContaining("no more than 5 voters");
 
-            RootMembers members = shards.host(leader).members();
+            RootMembers members = shards.host(leader).nodeHost().members();
             assertThat(members.staysLearner("n6")).as("the cluster has chosen").isFalse();
             assertThat(MembersTest.change(cluster.node(leader), MemberChange.ADD_LEARNER, "n6"))
                     .isEmpty();

@@ -18,7 +18,7 @@ class ShardLeaseTest {
 
     @Test
     void theFollowersOfAShardUseTheLease() throws Exception {
-        try (InProcessCluster cluster = new InProcessCluster()) {
+        try (InProcessCluster cluster = HostedShards.cluster()) {
             HostedShards shards = new HostedShards(cluster);
             shards.enable();
             AtomicBoolean askedForLease = new AtomicBoolean();

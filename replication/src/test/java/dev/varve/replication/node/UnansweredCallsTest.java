@@ -27,10 +27,10 @@ class UnansweredCallsTest {
         try (InProcessCluster cluster = InProcessCluster.calm()) {
             String leader = cluster.awaitLeader(null);
             String follower = cluster.other(leader);
-            Peers asking = cluster.node(leader).shards().peers();
+            Peers asking = cluster.node(leader).host().peers();
             awaitAnswer(cluster, asking, follower);
             AtomicInteger received = new AtomicInteger();
-            cluster.node(follower).shards().serve(QUESTION, _ -> {
+            cluster.node(follower).host().serve(QUESTION, _ -> {
                 received.incrementAndGet();
                 return new CompletableFuture<>();
             });
@@ -46,14 +46,14 @@ class UnansweredCallsTest {
     }
 
     private static void awaitAnswer(InProcessCluster cluster, Peers asking, String node) {
-        cluster.node(node).shards().serve(QUESTION, CompletableFuture::completedFuture);
+        cluster.node(node).host().serve(QUESTION, CompletableFuture::completedFuture);
         InProcessCluster.until(node + " answers", () -> ask(asking, node).join());
     }
 
     private static CompletableFuture<Boolean> ask(Peers asking, String node) {
         Deadline deadline = asking.in(1000);
         return asking.tasks()
-                .start(() -> asking.call(node, ShardHost.NODE, QUESTION, Empty.EMPTY, deadline))
+                .start(() -> asking.call(node, NodeHost.NODE, QUESTION, Empty.EMPTY, deadline))
                 .handle((_, failure) -> failure == null);
     }
 }

@@ -45,7 +45,7 @@ public final class ShardFindings implements Checks {
 
     @Override
     public List<Finding> ofNode(String node) {
-        ShardHost host = served.shards();
+        ShardHost host = ShardHost.of(served);
         if (host == null) {
             return List.of();
         }

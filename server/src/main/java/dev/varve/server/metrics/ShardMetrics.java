@@ -1,5 +1,6 @@
 package dev.varve.server.metrics;
 
+import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Merge;
@@ -42,7 +43,7 @@ public final class ShardMetrics {
      * @param busiest returns the load of this node
      */
     public static List<MetricSnapshot> collect(ServedStore served, Supplier<TopLoad> busiest) {
-        ShardHost host = served.shards();
+        ShardHost host = ShardHost.of(served);
         if (host == null || !host.isSharded()) {
             return List.of();
         }
@@ -94,14 +95,14 @@ public final class ShardMetrics {
                         "Parts of spanning writes that wait for their outcome in the replicas on this node.",
                         running.stream()
                                 .mapToLong(replica ->
-                                        replica.shardView().prepared().count())
+                                        ShardParts.view(replica).prepared().count())
                                 .sum()),
                 Snapshots.gauge(
                         "varve_spanning_commands",
                         "Writes over several shards that this node coordinates now.",
                         running.stream()
                                 .flatMap(replica ->
-                                        Stream.ofNullable(replica.requests().shardLeader()))
+                                        Stream.ofNullable(ShardParts.leader(replica)))
                                 .mapToLong(ShardLeader::spanningCommands)
                                 .sum()),
                 Snapshots.gauge(
@@ -155,8 +156,8 @@ public final class ShardMetrics {
         ShardMap map = shards.map();
         Set<Integer> retired = new HashSet<>();
         for (ShardReplica replica : shards.host().replicas()) {
-            if (replica.leadingTerm() != 0 && replica.shardView().trouble() == null) {
-                Merge merge = replica.shardView().descriptor().mergedInto();
+            if (replica.leadingTerm() != 0 && ShardParts.view(replica).trouble() == null) {
+                Merge merge = ShardParts.view(replica).descriptor().mergedInto();
                 if (merge != null && map.catalogue().isGone(merge.merged())) {
                     retired.add(replica.shard());
                 }
@@ -192,7 +193,7 @@ public final class ShardMetrics {
                         shards.host().replicas().stream()
                                 .filter(replica -> replica.leadingTerm() != 0)
                                 .flatMap(replica ->
-                                        Stream.ofNullable(replica.shardView().intake()))
+                                        Stream.ofNullable(ShardParts.view(replica).intake()))
                                 .mapToLong(Intake::copiedBytes)
                                 .sum()),
                 Snapshots.gauge(

@@ -1,12 +1,12 @@
 package dev.varve.service.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Consistency;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ReplicaComparison;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.AuditLog;
@@ -45,8 +45,8 @@ public final class ClusterAdmin {
 
     /** The cluster as this node sees it. */
     public ClusterStatus status() {
-        ShardHost host = served.shards();
-        return Statuses.of(served.view(), host != null && host.isSharded());
+        NodeHost host = served.host();
+        return Statuses.of(served.view(), host != null && host.groups().isSharded());
     }
 
     /** Like {@link #status}, but returns null while another store replaces this one. */
@@ -72,8 +72,8 @@ public final class ClusterAdmin {
 
     /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
     public boolean knowsShardLeader() {
-        ShardHost host = served.shards();
-        return host != null && host.knowsLeader();
+        NodeHost host = served.host();
+        return host != null && host.groups().knowsLeader();
     }
 
     /** Tells the other nodes the HTTP address of this one. To be called once, before clients are served. */

@@ -1,11 +1,11 @@
 package dev.varve.service.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
@@ -94,7 +94,7 @@ public final class Questions {
 
     Questions(ServedStore served) {
         this.served = served;
-        ShardHost host = served.shards();
+        NodeHost host = served.host();
         if (host != null) {
             host.serve(CALL, question -> answerInTime(host.peers(), question));
         }
@@ -129,7 +129,7 @@ public final class Questions {
     /** Asks the other nodes, and waits up to a second. Also names those that gave no answer. */
     public CompletionStage<Answers> askEach(Topic topic, byte[] question) {
         byte[] body = body(topic, question);
-        ShardHost host = served.shards();
+        NodeHost host = served.host();
         CompletableFuture<Map<String, byte[]>> replies = host == null
                 ? CompletableFuture.completedFuture(Map.of())
                 : host.peers()
@@ -139,18 +139,18 @@ public final class Questions {
 
     /** Asks one other node of a cluster. The answer is empty if it gives none in time. */
     public CompletableFuture<byte[]> askOne(String node, Topic topic, byte[] question, Tenant tenant, long millis) {
-        Peers peers = Objects.requireNonNull(served.shards()).peers();
+        Peers peers = Objects.requireNonNull(served.host()).peers();
         byte[] body = body(topic, question);
         return peers.tasks()
-                .start(tenant, () -> peers.call(node, ShardHost.NODE, CALL, body, peers.in(millis)))
+                .start(tenant, () -> peers.call(node, NodeHost.NODE, CALL, body, peers.in(millis)))
                 .exceptionally(_ -> NO_ANSWER);
     }
 
     /** Asks some other nodes, and returns the answers that are not empty. It waits, so a task calls it. */
     Map<String, byte[]> ask(List<String> nodes, Topic topic, byte[] question, long millis) {
-        Peers peers = Objects.requireNonNull(served.shards()).peers();
+        Peers peers = Objects.requireNonNull(served.host()).peers();
         Map<String, byte[]> answers =
-                new TreeMap<>(peers.all(nodes, ShardHost.NODE, CALL, body(topic, question), peers.in(millis))
+                new TreeMap<>(peers.all(nodes, NodeHost.NODE, CALL, body(topic, question), peers.in(millis))
                         .values());
         answers.values().removeIf(answer -> answer.length == 0);
         return answers;
@@ -165,7 +165,7 @@ public final class Questions {
 
     /** A silent node is missing. */
     private static Map<String, byte[]> ask(Peers peers, List<String> nodes, byte[] question) {
-        return peers.all(nodes, ShardHost.NODE, CALL, question, peers.in(ANSWER_MILLIS))
+        return peers.all(nodes, NodeHost.NODE, CALL, question, peers.in(ANSWER_MILLIS))
                 .values();
     }
 

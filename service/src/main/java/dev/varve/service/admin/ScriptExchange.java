@@ -1,5 +1,6 @@
 package dev.varve.service.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.script.Script;
 import dev.varve.redis.script.SharedScripts;
@@ -7,7 +8,6 @@ import dev.varve.redis.script.SharedScripts.Offer;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.storage.format.ClusterLevel;
@@ -102,11 +102,11 @@ public final class ScriptExchange {
      * Returns whether this node is in a cluster that shares its scripts. {@link #spread} and {@link #fetch} need it.
      */
     public boolean isActive() {
-        return served.shards() != null && served.replica().level() >= ClusterLevel.VERSION_0_7;
+        return served.host() != null && served.replica().level() >= ClusterLevel.VERSION_0_7;
     }
 
-    private ShardHost host() {
-        return Objects.requireNonNull(served.shards());
+    private NodeHost host() {
+        return Objects.requireNonNull(served.host());
     }
 
     private CompletableFuture<Empty> start(Tenant tenant, Runnable work) {

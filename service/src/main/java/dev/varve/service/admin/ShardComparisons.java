@@ -60,7 +60,7 @@ final class ShardComparisons {
     /** Starts to answer the other nodes. */
     ShardComparisons(ServedStore served) {
         this.shards = Shards.of(served);
-        ShardHost host = served.shards();
+        ShardHost host = ShardHost.of(served);
         if (host != null) {
             host.serveShards(COMPARE, (replica, _) -> compareHere(host.node(), replica));
         }

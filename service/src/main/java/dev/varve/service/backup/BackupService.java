@@ -1,5 +1,7 @@
 package dev.varve.service.backup;
 
+import dev.varve.replication.node.ShardParts;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.ShardRequest;
@@ -67,20 +69,20 @@ public final class BackupService {
         this.archivers = new Archivers(environment.ticker()::nanos);
         this.levels = new ArchiverLevels(environment.ticker()::nanos);
         served.addListener(rate);
-        ShardHost host = served.shards();
+        ShardHost host = ShardHost.of(served);
         if (host != null) {
             overview().repositories().stream()
                     .filter(status -> status.progress().archive() != null)
                     .forEach(status -> archivers.expect(place(status)));
-            host.attach(archivers);
-            host.attach(levels);
-            host.holdLevelAt(levels::readable);
-            host.listen(new NewShards());
+            host.nodeHost().attach(archivers);
+            host.nodeHost().attach(levels);
+            host.nodeHost().holdLevelAt(levels::readable);
+            host.nodeHost().listen(new NewShards());
         }
     }
 
     /** An archiver learns of a split only from the parent's log. The child must keep its own until then. */
-    private final class NewShards implements ShardHost.Listener {
+    private final class NewShards implements NodeHost.Listener {
 
         @Override
         public void started(ShardReplica replica) {
@@ -118,7 +120,7 @@ public final class BackupService {
     private List<Integer> shards(Replica replica) {
         Shards shards = Shards.of(served);
         if (replica instanceof ShardReplica group && group.store().state().isSharded()) {
-            shards.learn(group.shardView().descriptor());
+            shards.learn(ShardParts.view(group).descriptor());
         }
         return shards.isSharded()
                 ? shards.map().shards().stream()
@@ -168,8 +170,8 @@ public final class BackupService {
         });
         ShardLeader leader = raise
                         && replica instanceof ShardReplica group
-                        && group.shardView().descriptor().isSharded()
-                ? group.requests().shardLeader()
+                        && ShardParts.view(group).descriptor().isSharded()
+                ? ShardParts.leader(group)
                 : null;
         if (leader == null) {
             read.run();
@@ -199,7 +201,7 @@ public final class BackupService {
     /** @param ifGone the failure for a shard that no node has any more */
     private Replica replica(Caller caller, @Nullable Integer shard, Kind ifGone) {
         caller.require(Permission.BACKUP);
-        ShardHost host = served.shards();
+        ShardHost host = ShardHost.of(served);
         if (shard == null && host != null && host.isSharded()) {
             throw Failures.sharded();
         }
@@ -266,7 +268,7 @@ public final class BackupService {
         if (!view.node().equals(view.leader())) {
             served.replica().store().state().log().archives().expect();
         }
-        ShardHost host = served.shards();
+        ShardHost host = ShardHost.of(served);
         if (host != null) {
             archivedNanos = environment.ticker().nanos();
             host.replicas().stream()

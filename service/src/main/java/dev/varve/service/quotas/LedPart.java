@@ -1,5 +1,6 @@
 package dev.varve.service.quotas;
 
+import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
@@ -94,8 +95,8 @@ final class LedPart {
         if (!(replica instanceof ShardReplica group)) {
             return KeyRange.all();
         }
-        return group.requests().decides() && group.shardView().trouble() == null
-                ? group.shardView().descriptor().range()
+        return group.requests().decides() && ShardParts.view(group).trouble() == null
+                ? ShardParts.view(group).descriptor().range()
                 : null;
     }
 
@@ -205,7 +206,7 @@ final class LedPart {
             hasEvictedSinceCount = false;
             hasFailed &= ledger.own(range) != null;
             isProvisional = replica instanceof ShardReplica group
-                    && group.shardView().prepared().mayHave(range, beginRevision);
+                    && ShardParts.view(group).prepared().mayHave(range, beginRevision);
             oldestPlace = count.oldestPlace();
             lastingRuns = count.lastingRuns();
             countedFor = count.quota().whenFull();

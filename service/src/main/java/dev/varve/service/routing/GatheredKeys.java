@@ -1,5 +1,6 @@
 package dev.varve.service.routing;
 
+import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
@@ -131,7 +132,7 @@ final class GatheredKeys implements SpanningKeys, AutoCloseable {
                     // The rows of a foreign key may be swept before its head is deleted.
                     return own != null
                             && own.revision() == head.revision()
-                            && replica.shardView().descriptor().has(key);
+                            && ShardParts.view(replica).descriptor().has(key);
                 });
     }
 

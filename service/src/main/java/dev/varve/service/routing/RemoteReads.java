@@ -1,5 +1,6 @@
 package dev.varve.service.routing;
 
+import dev.varve.replication.node.NodeHost;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.operations.EncodedOperation;
@@ -21,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** Answers the reads that other nodes send to the replicas of this one, with the rights of their users. Thread-safe. */
-final class RemoteReads implements ShardHost.Listener {
+final class RemoteReads implements NodeHost.Listener {
 
     /** The snapshots that one tenant may have open through other nodes. */
     private static final int SNAPSHOTS_MAX = 4096;
@@ -49,7 +50,7 @@ final class RemoteReads implements ShardHost.Listener {
         host.serveShards(ReadCodec.READ, (replica, body) -> read(replica, new BodyReader(body.get())));
         host.serveShards(ReadCodec.PAGE, (replica, body) -> page(replica, new BodyReader(body)));
         host.serveShards(ReadCodec.LEASE, (_, body) -> lease(new BodyReader(body)));
-        host.listen(this);
+        host.nodeHost().listen(this);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.varve.service.routing;
 
+import dev.varve.replication.node.ShardParts;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.operations.Operation;
@@ -98,7 +99,7 @@ final class RoutedReading extends Reading {
     }
 
     private ShardView view() {
-        return requireNonNull(shard).shardView();
+        return ShardParts.view(requireNonNull(shard));
     }
 
     RecentWrites recentWrites() {

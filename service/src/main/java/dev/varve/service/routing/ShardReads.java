@@ -1,5 +1,6 @@
 package dev.varve.service.routing;
 
+import dev.varve.replication.node.ShardParts;
 import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -96,7 +97,7 @@ final class ShardReads {
         this.ticker = served.replica().store().state().environment().ticker();
         this.unclaimed =
                 new Leases<>(served.replica().store().state().environment(), this::later, ShardSnapshots::close);
-        ShardHost host = served.shards();
+        ShardHost host = ShardHost.of(served);
         this.tasks =
                 host == null ? new Tasks("reads", pool::goOn) : host.peers().tasks();
     }
@@ -147,7 +148,7 @@ final class ShardReads {
      * keeps its files while its range has no shard, and answers nothing.
      */
     boolean serves(ShardReplica replica, Consistency consistency) {
-        return replica.shardView().trouble() == null
+        return ShardParts.view(replica).trouble() == null
                 && !shards.map().catalogue().isGone(replica.shard())
                 && (replica.isServing()
                         || (consistency == Consistency.STALE

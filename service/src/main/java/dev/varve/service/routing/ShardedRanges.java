@@ -62,7 +62,7 @@ public final class ShardedRanges implements RangeMap {
      */
     public static void install(
             RootRange root, int threads, FairBudget memory, EncodedOperation.Decoder decoder, AuditLog audit) {
-        ShardHost host = root.served.shards();
+        ShardHost host = ShardHost.of(root.served);
         if (host != null) {
             ShardReads reads = new ShardReads(root, threads, memory);
             reads.answerOthers(host, decoder, audit);

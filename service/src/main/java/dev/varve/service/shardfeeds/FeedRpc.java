@@ -94,7 +94,7 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
         BiFunction<ShardReplica, Q, CompletableFuture<Answer<A>>> withUsers = (replica, request) ->
                 handler.apply(replica, request).thenApply(value -> new Answer<>(replica.usersRevision(), value));
         host.serveShards(rpc, withUsers);
-        host.serve(rpc, request -> {
+        host.nodeHost().serve(rpc, request -> {
             ShardReplica root = host.replica(Descriptor.ROOT);
             return root == null ? CompletableFuture.failedFuture(new Refusal()) : withUsers.apply(root, request);
         });

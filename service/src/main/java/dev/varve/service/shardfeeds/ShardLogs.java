@@ -1,5 +1,6 @@
 package dev.varve.service.shardfeeds;
 
+import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
@@ -86,7 +87,7 @@ public final class ShardLogs implements RangeLogs {
 
     /** Answers the readers of other nodes, and takes over once there are shards. Does nothing on a single server. */
     public static void install(NodeLogs node) {
-        ShardHost host = node.served().shards();
+        ShardHost host = ShardHost.of(node.served());
         if (host == null) {
             return;
         }
@@ -160,7 +161,7 @@ public final class ShardLogs implements RangeLogs {
      * that of the merge, so no reader may take it. A caller reads the revision first, and the descriptor last.
      */
     static boolean isFrozen(ShardReplica replica) {
-        return replica.shardView().prepared().frozen() != null;
+        return ShardParts.view(replica).prepared().frozen() != null;
     }
 
     /** Returns whether the replicas of a retired shard are deleted, with its log. */
@@ -184,7 +185,7 @@ public final class ShardLogs implements RangeLogs {
 
     /** Returns the lineage with all splits that are visible in a replica. May wait for the disk. */
     Lineage lineage(ShardReplica replica) {
-        long version = replica.shardView().descriptor().version();
+        long version = ShardParts.view(replica).descriptor().version();
         Lineage known = version == 0 ? Lineage.UNSHARDED : lineages.get(replica.shard());
         if (known == null || known.descriptor().version() < version) {
             known = Lineage.of(replica.store().state());

@@ -1,5 +1,6 @@
 package dev.varve.service.shardfeeds;
 
+import dev.varve.replication.node.ShardParts;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
@@ -100,7 +101,7 @@ final class ShardRevisions {
                             : failure != null && !replica.isServing()) {
                         throw new Refusal();
                     }
-                    return new Confirmed(revision, replica.shardView().descriptor());
+                    return new Confirmed(revision, ShardParts.view(replica).descriptor());
                 },
                 step -> logs.later(step, 0));
     }

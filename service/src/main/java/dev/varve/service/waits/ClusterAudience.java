@@ -1,5 +1,6 @@
 package dev.varve.service.waits;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ChannelRights;
@@ -9,7 +10,6 @@ import dev.varve.redis.Publication;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.ReadPool;
 import dev.varve.service.admin.Questions;
@@ -65,7 +65,7 @@ public final class ClusterAudience implements Audience {
     }
 
     private @Nullable String node() {
-        ShardHost host = served.shards();
+        NodeHost host = served.host();
         return host == null ? null : host.peers().node();
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.service.waits;
 
+import dev.varve.replication.node.ShardParts;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.operations.KeyType;
@@ -131,7 +132,7 @@ final class KeyLooks {
         this.logs = logs;
         this.keys = keys;
         this.follower = follower;
-        ShardHost host = logs.served().shards();
+        ShardHost host = ShardHost.of(logs.served());
         if (host != null) {
             LOOK.serve(
                     host, (replica, asked) -> host.peers().tasks().start(asked.tenant, () -> answer(replica, asked)));
@@ -236,7 +237,7 @@ final class KeyLooks {
         if (question.key.length > 0) {
             return List.of();
         }
-        PreparedKeys prepared = replica.shardView().prepared();
+        PreparedKeys prepared = ShardParts.view(replica).prepared();
         long before = replica.store().revision();
         return question.keys().stream()
                 .filter(key -> prepared.mayHave(key, before))
@@ -287,7 +288,7 @@ final class KeyLooks {
         Tasks.await(done -> replica.awaitRevision(question.revision, deadlineNanos, done));
         CompletableFuture<Empty> finished = new CompletableFuture<>();
         Runnable cancel =
-                replica.shardView().prepared().await(prepared(replica, question), () -> finished.complete(Empty.EMPTY));
+                ShardParts.view(replica).prepared().await(prepared(replica, question), () -> finished.complete(Empty.EMPTY));
         if (!shards().peers().in(FeedRpc.WAIT_MILLIS_MAX).await(finished)) {
             cancel.run();
             throw new Refusal();

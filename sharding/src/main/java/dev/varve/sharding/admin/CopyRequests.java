@@ -1,5 +1,6 @@
 package dev.varve.sharding.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -37,7 +38,7 @@ final class CopyRequests {
     CopyRequests(ShardHost host, MapKeeper keeper) {
         this.host = host;
         this.keeper = keeper;
-        host.serve(CALL, save -> host.peers().tasks().startOnDisk(() -> answer(save)));
+        host.nodeHost().serve(CALL, save -> host.peers().tasks().startOnDisk(() -> answer(save)));
     }
 
     private Optional<ReplicaCopy> answer(Save save) {
@@ -56,7 +57,7 @@ final class CopyRequests {
      */
     List<ReplicaCopy> ask(int shard, Set<String> known, boolean writes, Deadline deadline) {
         Set<String> nodes = new TreeSet<>(keeper.map().nodes(shard));
-        List<String> reachable = host.members().reachable();
+        List<String> reachable = host.nodeHost().members().reachable();
         nodes.removeIf(node -> !node.equals(host.node()) && !reachable.contains(node));
         nodes.addAll(known);
         return askOnly(shard, nodes, writes, deadline);
@@ -65,7 +66,7 @@ final class CopyRequests {
     /** Like {@link #ask}, but for exactly these nodes. */
     List<ReplicaCopy> askOnly(int shard, Set<String> nodes, boolean writes, Deadline deadline) {
         Peers.Answers<Optional<ReplicaCopy>> answers = host.peers()
-                .all(nodes, ShardHost.NODE, CALL, new Save(shard, writes), deadline.minus(deadline.leftMillis() / 2));
+                .all(nodes, NodeHost.NODE, CALL, new Save(shard, writes), deadline.minus(deadline.leftMillis() / 2));
         Map<String, ReplicaCopy> copies = new TreeMap<>();
         answers.values().forEach((node, answer) -> answer.ifPresent(copy -> copies.put(node, copy)));
         for (ReplicaCopy copy : copies.values()) {

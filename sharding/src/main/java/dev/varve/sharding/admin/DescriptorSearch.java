@@ -1,5 +1,7 @@
 package dev.varve.sharding.admin;
 
+import dev.varve.replication.node.ShardParts;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.messages.BodyReader;
@@ -43,14 +45,14 @@ final class DescriptorSearch {
     DescriptorSearch(ShardHost host, MapKeeper keeper) {
         this.host = host;
         this.keeper = keeper;
-        host.serve(CALL, shard -> host.peers().tasks().startOnDisk(() -> own(shard)));
+        host.nodeHost().serve(CALL, shard -> host.peers().tasks().startOnDisk(() -> own(shard)));
     }
 
     /** Waits for the answers. */
     Found ask(Collection<String> nodes, int shard) {
         Peers peers = host.peers();
         Peers.Answers<List<Descriptor>> answers =
-                peers.all(nodes, ShardHost.NODE, CALL, shard, peers.in(ANSWER_MILLIS));
+                peers.all(nodes, NodeHost.NODE, CALL, shard, peers.in(ANSWER_MILLIS));
         List<Descriptor> seen =
                 answers.values().values().stream().flatMap(List::stream).toList();
         return new Found(new KnownShards(keeper.catalogue(), seen), answers.failures());
@@ -60,8 +62,8 @@ final class DescriptorSearch {
         ShardMap map = keeper.map();
         List<Descriptor> all = new ArrayList<>(map.descriptors());
         host.replicas().stream()
-                .filter(replica -> replica.shardView().trouble() == null)
-                .forEach(replica -> all.add(replica.shardView().descriptor()));
+                .filter(replica -> ShardParts.view(replica).trouble() == null)
+                .forEach(replica -> all.add(ShardParts.view(replica).descriptor()));
         host.replicas().forEach(replica -> inherited(replica, shard).ifPresent(all::add));
         List<Integer> line = new KnownShards(map.catalogue(), all).line(shard);
         return all.stream()
@@ -79,7 +81,7 @@ final class DescriptorSearch {
         StateMachine state = replica.store().state();
         try {
             return replica.shard() > shard && Epochs.of(state.appliedTerm()) >= host.epoch(shard)
-                    ? Optional.ofNullable(ShardView.descriptorIn(state, shard))
+                    ? Optional.ofNullable(Descriptor.storedIn(state, shard))
                     : Optional.empty();
         } catch (IOException | StoreException e) { // Such as a replica that has just been closed.
             return Optional.empty();

@@ -1,5 +1,6 @@
 package dev.varve.sharding.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
@@ -70,7 +71,7 @@ final class LossRecovery {
         this.keeper = keeper;
         this.jobs = jobs;
         this.recovery = recovery;
-        host.serve(STAGED, this::staged);
+        host.nodeHost().serve(STAGED, this::staged);
     }
 
     /** See {@link ShardAdmin#recoverLost}. Waits. */
@@ -154,7 +155,7 @@ final class LossRecovery {
 
     private @Nullable Archive archive(String node, int shard, Deadline deadline) {
         try {
-            return peers.call(node, ShardHost.NODE, STAGED, shard, deadline).orElse(null);
+            return peers.call(node, NodeHost.NODE, STAGED, shard, deadline).orElse(null);
         } catch (StoreException e) {
             throw new StoreException(
                     e.outcomeUnknown() ? Kind.NO_LEADER : e.kind(),

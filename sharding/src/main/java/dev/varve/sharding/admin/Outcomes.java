@@ -1,5 +1,6 @@
 package dev.varve.sharding.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
@@ -133,7 +134,7 @@ final class Outcomes {
             return;
         }
         Question question = new Question.Remember(decisions);
-        peers.all(nodes, ShardHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))
+        peers.all(nodes, NodeHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))
                 .failures()
                 .forEach((node, failure) -> {
                     throw unanswered(node, failure);
@@ -149,7 +150,7 @@ final class Outcomes {
         Question question = new Question.Decisions(best.descriptor().id());
         try {
             return Decision.read(new BodyReader(peers.call(
-                    best.node(), ShardHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))));
+                    best.node(), NodeHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))));
         } catch (StoreException e) {
             if (e.kind() != Kind.IO && e.kind() != Kind.CORRUPTION) {
                 throw unanswered(best.node(), e);

@@ -1,5 +1,6 @@
 package dev.varve.sharding.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.BodyReader;
@@ -40,8 +41,8 @@ final class Rebirths {
         this.peers = host.peers();
         this.keeper = keeper;
         this.requests = requests;
-        host.serve(REBIRTH, order -> peers.tasks().start(() -> enter(order, false)));
-        host.serve(SALVAGE, order -> peers.tasks().start(() -> enter(order, true)));
+        host.nodeHost().serve(REBIRTH, order -> peers.tasks().start(() -> enter(order, false)));
+        host.nodeHost().serve(SALVAGE, order -> peers.tasks().start(() -> enter(order, true)));
     }
 
     private static Rpc<Rebirth, Empty> message(int number) {
@@ -55,7 +56,7 @@ final class Rebirths {
         Backoff backoff = new Backoff(deadline);
         while (true) {
             try {
-                var _ = peers.call(node, ShardHost.NODE, message, order, deadline);
+                var _ = peers.call(node, NodeHost.NODE, message, order, deadline);
                 return;
             } catch (StoreException e) {
                 StoreException unfinished = new StoreException(

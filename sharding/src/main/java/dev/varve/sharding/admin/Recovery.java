@@ -1,5 +1,6 @@
 package dev.varve.sharding.admin;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Sender;
 import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.shards.Descriptor;
@@ -134,7 +135,7 @@ final class Recovery {
         this.rebirths = new Rebirths(host, keeper, requests);
         this.outcomes = new Outcomes(host, keeper, calls);
         this.random = random;
-        host.serve(CALL, question -> peers.tasks().startOnDisk(() -> answer(question)));
+        host.nodeHost().serve(CALL, question -> peers.tasks().startOnDisk(() -> answer(question)));
     }
 
     DescriptorSearch search() {
@@ -195,7 +196,7 @@ final class Recovery {
                     shard,
                     epoch,
                     shard == Descriptor.ROOT ? found.nodes : Set.of(survivor.node()),
-                    () -> peers.call(order.node(), ShardHost.NODE, Order.CALL, order, peers.in(ANSWER_MILLIS)),
+                    () -> peers.call(order.node(), NodeHost.NODE, Order.CALL, order, peers.in(ANSWER_MILLIS)),
                     deadline.minus(ANSWER_MILLIS));
             return found.plan;
         }
@@ -345,7 +346,7 @@ final class Recovery {
     /** Asks some nodes for their replicas of a group. Fails while one is being opened. */
     Inspection inspect(Collection<String> nodes, int shard) {
         Peers.Answers<byte[]> answers =
-                peers.all(nodes, ShardHost.NODE, CALL, new Question.Inspect(shard), peers.in(ANSWER_MILLIS));
+                peers.all(nodes, NodeHost.NODE, CALL, new Question.Inspect(shard), peers.in(ANSWER_MILLIS));
         answers.failures().forEach((node, failure) -> {
             if (Tasks.reason(failure).kind() == Kind.OVERLOADED) {
                 throw RecoveryCheck.later(
@@ -365,7 +366,7 @@ final class Recovery {
     private void claim(Question.Claim claim, Set<String> nodes) {
         try {
             for (String node : new TreeSet<>(nodes)) {
-                var _ = peers.call(node, ShardHost.NODE, CALL, claim, peers.in(ANSWER_MILLIS));
+                var _ = peers.call(node, NodeHost.NODE, CALL, claim, peers.in(ANSWER_MILLIS));
             }
         } catch (StoreException e) {
             throw e.kind() == Kind.BLOCKED

@@ -1,5 +1,7 @@
 package dev.varve.sharding.catalogue;
 
+import dev.varve.replication.node.ShardParts;
+import dev.varve.replication.node.NodeHost;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.PinRow;
@@ -56,7 +58,7 @@ public final class MapKeeper implements ShardPlaces {
     /** Starts to follow the replicas of a node, and gives the catalogue to its host. */
     public void follow(ShardHost host) {
         host.use(this);
-        host.listen(new ShardHost.Listener() {
+        host.nodeHost().listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
                 StateMachine state = replica.store().state();
@@ -71,8 +73,8 @@ public final class MapKeeper implements ShardPlaces {
 
             @Override
             public void ended(ShardReplica replica) {
-                if (replica.shard() != Descriptor.ROOT && replica.shardView().trouble() == null && isUndone(replica)) {
-                    forget(replica.shardView().descriptor());
+                if (replica.shard() != Descriptor.ROOT && ShardParts.view(replica).trouble() == null && isUndone(replica)) {
+                    forget(ShardParts.view(replica).descriptor());
                 }
             }
         });
@@ -82,7 +84,7 @@ public final class MapKeeper implements ShardPlaces {
     private boolean isUndone(ShardReplica replica) {
         Catalogue rows = catalogue();
         int shard = replica.shard();
-        return replica.shardView().descriptor().id() == shard
+        return ShardParts.view(replica).descriptor().id() == shard
                 && (Epochs.of(replica.store().state().appliedTerm()) < rows.epoch(shard)
                         || !(rows.shards().contains(shard) || rows.isGone(shard)));
     }

@@ -43,7 +43,7 @@ public final class ArchiverLevels {
 
     /** Returns why a merge would stop an archiver that a node knows, as a clause; null if it would stop none. */
     public static @Nullable String stoppedByMerge(ShardHost host) {
-        ArchiverLevels levels = host.attached(ArchiverLevels.class);
+        ArchiverLevels levels = host.nodeHost().attached(ArchiverLevels.class);
         ShardReplica root = host.replica(Descriptor.ROOT);
         int level = Math.max(ClusterLevel.BASE, root == null ? 0 : root.level());
         List<Archiver> old = levels == null ? List.of() : levels.below(level);

@@ -104,7 +104,7 @@ final class BalancerRun {
     void round(Picture picture, boolean changesVote) {
         List<Catalogue.Change> removed = jobs.catalogue().drained().stream()
                 .filter(node ->
-                        !picture.nodes().contains(node) && host.members().isRemoved(node))
+                        !picture.nodes().contains(node) && host.nodeHost().members().isRemoved(node))
                 .<Catalogue.Change>map(node -> new Catalogue.Drained(node, false))
                 .toList();
         if (!removed.isEmpty()) { // A later node may have the same name.
@@ -121,9 +121,9 @@ final class BalancerRun {
                 || searches.values().stream().anyMatch(search -> search.key.isDone());
         Job ofRoot = catalogue.jobOf(Descriptor.ROOT);
         if (isDue && root != null && ofRoot == null && catalogue.isEnabled()) {
-            boolean rootChanges = changesVote || host.members().admitsNode();
+            boolean rootChanges = changesVote || host.nodeHost().members().admitsNode();
             ClusterPicture cluster =
-                    memory.picture(catalogue, picture, root, rootChanges, host.members()::staysLearner);
+                    memory.picture(catalogue, picture, root, rootChanges, host.nodeHost().members()::staysLearner);
             jobs.giveWay(Places.inTheWay(cluster));
             plan(cluster, watch.trends(cluster, catalogue, now), picture);
             planned = jobs.catalogue();
@@ -186,7 +186,7 @@ final class BalancerRun {
             case Plan.Vote vote -> {
                 voteNode = vote.node();
                 voteChange =
-                        logged(step, Tasks.future(done -> host.members().setVote(vote.node(), vote.votes(), done)));
+                        logged(step, Tasks.future(done -> host.nodeHost().members().setVote(vote.node(), vote.votes(), done)));
             }
         }
         return List.of();

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
@@ -35,16 +36,16 @@ public final class JobHandlers {
         this.survey = new Survey(host, keeper, environment, zone, () -> jobs);
         Tasks tasks = host.peers().tasks();
         OrderHandler orders = new OrderHandler(host, keeper, environment.ticker());
-        host.serve(Order.CALL, tasks.handlingOnDisk(orders::carryOut));
-        host.serve(Order.UNSPLIT_CALL, tasks.handlingOnDisk(orders::carryOut));
-        host.serve(Request.CALL, tasks.handlingOnDisk(request -> {
+        host.nodeHost().serve(Order.CALL, tasks.handlingOnDisk(orders::carryOut));
+        host.nodeHost().serve(Order.UNSPLIT_CALL, tasks.handlingOnDisk(orders::carryOut));
+        host.nodeHost().serve(Request.CALL, tasks.handlingOnDisk(request -> {
             checkRights(request.sender());
             return Objects.requireNonNull(jobs).request(request);
         }));
         RangeSizes.serve(host);
         keeper.onChange(this::catalogueChanged);
         Lookout lookout = new Lookout(host.node(), listener);
-        host.listen(new ShardHost.Listener() {
+        host.nodeHost().listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
                 if (replica.shard() == Descriptor.ROOT) {

@@ -57,7 +57,7 @@ public final class LoadMeter {
 
     /** Answers the questions to a node. */
     public void serve(ShardHost host, LongSupplier nanos) {
-        host.serve(CALL, next -> CompletableFuture.completedFuture(report(next, nanos.getAsLong())));
+        host.nodeHost().serve(CALL, next -> CompletableFuture.completedFuture(report(next, nanos.getAsLong())));
     }
 
     /** Adds a request that stands for so many, and whose first key lies in a shard. */

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.MergeOrders;
 import dev.varve.commands.shards.MergeStatus;
@@ -34,8 +35,8 @@ final class MergeOrderHandler {
     }
 
     static byte[] revision(ShardReplica merged) {
-        Merge merge = merged.shardView().descriptor().mergedFrom();
-        long revision = merge == null ? 0 : merged.shardView().mergeRevision(merge);
+        Merge merge = ShardParts.view(merged).descriptor().mergedFrom();
+        long revision = merge == null ? 0 : ShardParts.view(merged).mergeRevision(merge);
         if (revision == 0) {
             throw new StoreException(Kind.OVERLOADED, "the replica of shard " + merged.shard() + " knows no merge");
         }
@@ -48,12 +49,12 @@ final class MergeOrderHandler {
      */
     static CompletableFuture<byte[]> release(
             Order.Release order, ShardReplica replica, @Nullable Archivers archivers, Supplier<MergeOrders> leader) {
-        Merge merge = replica.shardView().descriptor().mergedInto();
+        Merge merge = ShardParts.view(replica).descriptor().mergedInto();
         if (merge == null) {
             throw needed("one of its replicas has not applied the merge");
         }
         String repository =
-                archivers == null ? null : archivers.lacking(replica.shardView().mergeRevision(merge));
+                archivers == null ? null : archivers.lacking(ShardParts.view(replica).mergeRevision(merge));
         if (repository != null) {
             throw needed("the archiver of " + repository + " has not reached the merge");
         } else if (replica.store().state().isHeldByBackup()) {

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.ShardLeader;
@@ -64,7 +65,7 @@ final class OrderHandler {
                 MergeOrderHandler.release(
                         release,
                         replica(shard),
-                        host.attached(Archivers.class),
+                        host.nodeHost().attached(Archivers.class),
                         () -> leader(shard).merges());
             case Order.Transfer transfer ->
                 ended(done ->
@@ -87,7 +88,7 @@ final class OrderHandler {
         try {
             byte[] key = SplitKey.choose(
                     replica.store().state(),
-                    replica.shardView().descriptor().range(),
+                    ShardParts.view(replica).descriptor().range(),
                     order.parts(),
                     order.keptPrefixes());
             if (key == null) {
@@ -118,7 +119,7 @@ final class OrderHandler {
     /** Returns the members of a group, which become those of its child. */
     private List<String> members(int shard) {
         // The row of the job holds later joins. One that has begun before must end first.
-        boolean admits = shard == Descriptor.ROOT && host.members().admitsNode();
+        boolean admits = shard == Descriptor.ROOT && host.nodeHost().members().admitsNode();
         ReplicaReport report = host.report(shard);
         if (admits || report == null || report.joint()) {
             throw new StoreException(Kind.OVERLOADED, "the members of the group are changing");
@@ -171,7 +172,7 @@ final class OrderHandler {
     }
 
     private ShardLeader leader(int shard) {
-        ShardLeader leader = replica(shard).requests().shardLeader();
+        ShardLeader leader = ShardParts.leader(replica(shard));
         if (leader == null) {
             throw notLeading(shard);
         }

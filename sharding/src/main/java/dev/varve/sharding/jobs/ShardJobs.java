@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.NodeHost;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
@@ -658,7 +659,7 @@ final class ShardJobs {
     private CompletableFuture<byte[]> send(Order order) {
         Peers peers = host.peers();
         Deadline deadline = peers.in(ORDER_MILLIS);
-        return peers.tasks().start(() -> peers.call(order.node(), ShardHost.NODE, order.message(), order, deadline));
+        return peers.tasks().start(() -> peers.call(order.node(), NodeHost.NODE, order.message(), order, deadline));
     }
 
     /** Returns when the catalogue has the changes. A write with an unknown outcome has ended the term. */

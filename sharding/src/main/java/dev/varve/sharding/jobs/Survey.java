@@ -1,5 +1,7 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardParts;
+import dev.varve.replication.node.NodeHost;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.Tenant;
@@ -73,7 +75,7 @@ public final class Survey {
         this.zone = zone;
         this.sizes = new OwnSizes(host, environment.ticker());
         this.jobs = jobs;
-        host.serve(REPORT, _ -> peers.tasks().startOnDisk(() -> own().encode()));
+        host.nodeHost().serve(REPORT, _ -> peers.tasks().startOnDisk(() -> own().encode()));
     }
 
     /** Returns the nodes of the cluster. May wait for the disk. */
@@ -96,7 +98,7 @@ public final class Survey {
      * the logs can tell. Asks all nodes, and waits for them.
      */
     public List<Integer> shardsNear(KeyRange keys) {
-        Picture picture = take(List.of(), host.members().reachable());
+        Picture picture = take(List.of(), host.nodeHost().members().reachable());
         return picture.groups().stream()
                 .filter(shard -> shard != Descriptor.ROOT)
                 .filter(shard -> mayHave(picture.leader(shard), keys))
@@ -120,7 +122,7 @@ public final class Survey {
         if (listing == null || listing.isDone()) {
             listing = peers.tasks().start(() -> {
                 // A node that has just restarted answers slowly, and must not be listed as silent for that.
-                return take(List.of(), host.members().reachable());
+                return take(List.of(), host.nodeHost().members().reachable());
             });
         }
         return listing;
@@ -171,7 +173,7 @@ public final class Survey {
 
     /** A late answer still ends the silence. */
     private CompletableFuture<Boolean> ask(String node, Map<String, NodeReport> reports) {
-        return peers.send(node, ShardHost.NODE, REPORT, Empty.EMPTY, Tenant.SYSTEM, peers.in(ANSWER_MILLIS))
+        return peers.send(node, NodeHost.NODE, REPORT, Empty.EMPTY, Tenant.SYSTEM, peers.in(ANSWER_MILLIS))
                 .thenAccept(body -> reports.put(node, NodeReport.decode(node, body)))
                 .handle((_, failure) -> failure == null ? silent.remove(node) : silent.add(node));
     }
@@ -197,8 +199,8 @@ public final class Survey {
         Map<Integer, Descriptor> descriptors = new HashMap<>();
         Set<Integer> halted = new HashSet<>();
         for (ShardReplica replica : open) {
-            if (replica.shardView().trouble() == null) {
-                Descriptor descriptor = replica.shardView().descriptor();
+            if (ShardParts.view(replica).trouble() == null) {
+                Descriptor descriptor = ShardParts.view(replica).descriptor();
                 if (descriptor.id() == replica.shard()) { // An empty replica has none of its own.
                     descriptors.put(replica.shard(), descriptor);
                 }
@@ -226,7 +228,7 @@ public final class Survey {
                             descriptors.get(shard),
                             leads,
                             halted.contains(shard),
-                            replica == null ? null : replica.shardView().intake()));
+                            replica == null ? null : ShardParts.view(replica).intake()));
         }
         Store store = root.store();
         NodeResources resources = store.state().resources();

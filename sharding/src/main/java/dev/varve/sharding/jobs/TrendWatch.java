@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
 import dev.varve.replication.node.ShardHost;
@@ -75,7 +76,7 @@ final class TrendWatch {
     private void ask(List<String> nodes) {
         List<Integer> watched = observer.watched();
         Deadline deadline = peers.in(ANSWER_MILLIS);
-        answers = peers.tasks().start(() -> peers.all(nodes, ShardHost.NODE, LoadMeter.CALL, watched, deadline));
+        answers = peers.tasks().start(() -> peers.all(nodes, NodeHost.NODE, LoadMeter.CALL, watched, deadline));
     }
 
     /** Returns false until the first question has ended. Its answers have the load since an earlier leader asked. */

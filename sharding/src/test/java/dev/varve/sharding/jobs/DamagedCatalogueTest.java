@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -24,7 +25,7 @@ class DamagedCatalogueTest {
         try (SimulatedCluster cluster = new SimulatedCluster(3).begin()) {
             cluster.enable();
             for (String node : cluster.names) {
-                Tasks.await(Objects.requireNonNull(cluster.node(node).shards().replica(0))::flush);
+                Tasks.await(Objects.requireNonNull(ShardHost.of(cluster.node(node)).replica(0))::flush);
                 cluster.disk(node)
                         .faults()
                         .failFrom(

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.users.ShardUsers;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static java.util.Objects.requireNonNull;
 
@@ -93,6 +94,13 @@ class JobBytesTest {
                 RangeSizes.CALL.number(),
                 RangeSizes.CALL.answer().encoder().apply(77L));
         GoldenFile.compare("balancer.txt", lines.toString());
+    }
+
+    @Test
+    void theMessagesAboutUsersKeepTheirBytes() throws IOException {
+        note("users of a shard", ShardUsers.WRITE, new ShardUsers.Request(5, 0));
+        note("users of a child", ShardUsers.WRITE_FOR_CHILD, new ShardUsers.Request(5, 8));
+        GoldenFile.compare("users.txt", lines.toString());
     }
 
     private <Q> void note(String name, Rpc<Q, ?> rpc, Q request) {

@@ -1,5 +1,7 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardParts;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
@@ -57,7 +59,7 @@ class LostShardTest {
     private void start(List<String> nodes) {
         cluster.start(nodes);
         nodes.forEach(name -> cluster.until(
-                name + " has the time", () -> cluster.node(name).shards().hasTime()));
+                name + " has the time", () -> ShardHost.of(cluster.node(name)).hasTime()));
     }
 
     private static FrameEncoder put(FrameEncoder frames, int keyspace, byte[] key, byte[] value) {
@@ -133,7 +135,7 @@ class LostShardTest {
         for (int shard : List.of(1, 2)) {
             cluster.until(
                     "no key of shard " + shard + " is locked",
-                    () -> cluster.awaitLeader(shard).shardView().prepared().oldest() == null);
+                    () -> ShardParts.view(cluster.awaitLeader(shard)).prepared().oldest() == null);
         }
         assertThat(Stream.of("archived decision", "decision lost", "old", "with decision", "without decision")
                         .filter(key -> cluster.awaitLeader(lost.has(bytes(key)) ? 2 : 1)
@@ -165,7 +167,7 @@ class LostShardTest {
         cluster.putEverywhere("after");
         start(List.of("c"));
         cluster.until(
-                "the old replica is deleted", () -> cluster.node("c").shards().report(2) == null);
+                "the old replica is deleted", () -> ShardHost.of(cluster.node("c")).report(2) == null);
         cluster.verify();
         assertThat(Epochs.of(cluster.awaitLeader(2).leadingTerm())).isEqualTo(1);
         assertThat(cluster.awaitLeader(2).store().get(bytes("z/before"))).isNull();

@@ -1,5 +1,7 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardParts;
+import dev.varve.replication.node.NodeHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
@@ -99,7 +101,7 @@ class MergeJobsTest {
         cluster.until("no shard is retired", () -> cluster.catalogue().retired().isEmpty());
         Catalogue catalogue = cluster.catalogue();
         for (String name : cluster.names) {
-            ShardHost host = cluster.node(name).shards();
+            ShardHost host = ShardHost.of(cluster.node(name));
             cluster.until(
                     name + " has deleted the gone shards",
                     () -> host.reports().stream().noneMatch(report -> catalogue.isGone(report.shard())));
@@ -229,7 +231,7 @@ class MergeJobsTest {
             assertThat(cluster.catalogue().isGone(job.child())).isEqualTo(!isDone);
             if (!isDone) {
                 assertOldOrdersGet(job, MergeStatus.State.CANCELLED);
-                Intake intake = cluster.awaitLeader(job.shard()).shardView().intake();
+                Intake intake = ShardParts.view(cluster.awaitLeader(job.shard())).intake();
                 assertThat(requireNonNull(intake).isOpen()).isFalse();
             }
             verifyAfterDeletion();
@@ -250,9 +252,9 @@ class MergeJobsTest {
             String leader =
                     cluster.awaitLeader(job.shard()).transport().identity().node();
             Order order = new Order.Merge(leader, job.shard(), verb, requireNonNull(job.merge()));
-            Peers peers = cluster.node("a").shards().peers();
+            Peers peers = ShardHost.of(cluster.node("a")).peers();
             byte[] answer = peers.tasks()
-                    .start(() -> peers.call(leader, ShardHost.NODE, order.message(), order, peers.at(soon())))
+                    .start(() -> peers.call(leader, NodeHost.NODE, order.message(), order, peers.at(soon())))
                     .join();
             assertThat(MergeStatus.decode(answer).state()).as("%s", verb).isEqualTo(state);
         }
@@ -286,7 +288,7 @@ class MergeJobsTest {
         cluster.start(cut);
         assertThat(route(sleeper, "z/routed")).isInstanceOf(Outcome.Committed.class);
         verifyAfterDeletion();
-        assertThat(cluster.node(sleeper).shards().reports()).isEmpty();
+        assertThat(ShardHost.of(cluster.node(sleeper)).reports()).isEmpty();
         cluster.until("the node is ready", () -> cluster.node(sleeper).unready() == null);
     }
 
@@ -322,11 +324,11 @@ class MergeJobsTest {
         List<String> lost = List.of("d", "e");
         cluster.beforeCall = (_, _) -> {
             for (String node : cluster.names) {
-                ShardReplica replica = cluster.node(node).shards().replica(hasDecided ? 1 : 2);
+                ShardReplica replica = ShardHost.of(cluster.node(node)).replica(hasDecided ? 1 : 2);
                 if (replica != null
                         && (hasDecided
-                                ? replica.shardView().descriptor().isRetired()
-                                : replica.shardView().prepared().frozen() != null)) {
+                                ? ShardParts.view(replica).descriptor().isRetired()
+                                : ShardParts.view(replica).prepared().frozen() != null)) {
                     lost.forEach(cluster::cutPower);
                 }
             }
@@ -383,7 +385,7 @@ class MergeJobsTest {
     @Test
     void aBackupKeepsARetiredShard() throws IOException {
         begin(3, "m");
-        var held = requireNonNull(cluster.node("c").shards().replica(2))
+        var held = requireNonNull(ShardHost.of(cluster.node("c")).replica(2))
                 .store()
                 .state()
                 .hold("backup", true);

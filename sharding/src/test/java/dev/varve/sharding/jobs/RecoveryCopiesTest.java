@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.NodeHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -72,8 +73,7 @@ class RecoveryCopiesTest {
     private void refuseRequestsForCopies() {
         Codec<Object> any = Codec.ofFields((out, _) -> out, _ -> "");
         StoreException refusal = new StoreException(StoreException.Kind.OVERLOADED, "busy");
-        cluster.node("a")
-                .shards()
+        cluster.node("a").host()
                 .serve(
                         Rpc.of(MessageIds.SHARD_SAVE, any, any.orFailure()),
                         _ -> CompletableFuture.failedFuture(refusal));
@@ -97,7 +97,7 @@ class RecoveryCopiesTest {
                 .hasMessageContaining("node 'a' cannot keep a copy of the root: its disk is full; nothing was changed");
         String member = cluster.node("a").replica().store().nodeId();
         CompletableFuture<@Nullable StoreException> order = new CompletableFuture<>();
-        cluster.node("a").shards().recoveries().recover(0, 1, member, member, order::complete);
+        ShardHost.of(cluster.node("a")).recoveries().recover(0, 1, member, member, order::complete);
         assertThat(order.join()).hasMessageContaining("cannot keep a copy of the root");
         cluster.disk("a").faults().heal();
         String root = recover(0, true).path();
@@ -148,16 +148,16 @@ class RecoveryCopiesTest {
         String full = leader.equals("c") ? "b" : "c";
         cluster.disk(full).setCapacityBytes(1);
         byte[] prefix = "k".repeat(1000).getBytes(UTF_8);
-        ShardHost host = cluster.node(full).shards();
+        ShardHost host = ShardHost.of(cluster.node(full));
         for (int writes = 0; !host.rootWaitsForSpace(); writes++) {
             assertThat(writes).isLessThan(5000);
             cluster.admin(leader).keep(prefix, SYSTEM, soon()).join();
             cluster.admin(leader).unkeep(prefix, SYSTEM, soon()).join();
         }
 
-        Peers peers = cluster.node(leader).shards().peers();
+        Peers peers = ShardHost.of(cluster.node(leader)).peers();
         Order order = new Order.Delete(full, 7, "");
-        assertThat(peers.call(full, ShardHost.NODE, Order.CALL, order, peers.in(20_000)))
+        assertThat(peers.call(full, NodeHost.NODE, Order.CALL, order, peers.in(20_000)))
                 .isEmpty();
     }
 
@@ -170,7 +170,7 @@ class RecoveryCopiesTest {
                 .disk()
                 .replace(store.resolve(Manifest.find(files).orElseThrow().toString()), new byte[100]);
         cluster.start(cluster.names);
-        cluster.until("a has the time", () -> cluster.node("a").shards().hasTime());
+        cluster.until("a has the time", () -> ShardHost.of(cluster.node("a")).hasTime());
 
         var _ = cluster.admin("a")
                 .recoverLost(1, "a", true, false, SYSTEM, soon(), copies -> named = copies)

@@ -1,5 +1,7 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardParts;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -116,9 +118,9 @@ class RecoveryDuringMergeTest {
     private static boolean isAt(Moment moment, @Nullable ShardReplica replica) {
         return replica != null
                 && switch (moment) {
-                    case COPYING -> replica.shardView().intake() != null;
-                    case FROZEN -> replica.shardView().prepared().frozen() != null;
-                    case DECIDED -> replica.shardView().descriptor().isRetired();
+                    case COPYING -> ShardParts.view(replica).intake() != null;
+                    case FROZEN -> ShardParts.view(replica).prepared().frozen() != null;
+                    case DECIDED -> ShardParts.view(replica).descriptor().isRetired();
                     case LISTED, DELETED -> false;
                 };
     }
@@ -142,7 +144,7 @@ class RecoveryDuringMergeTest {
             if (nodes.contains(node)
                     && Stream.of(1, 2)
                             .anyMatch(id ->
-                                    isAt(moment, cluster.node(node).shards().replica(id)))) {
+                                    isAt(moment, ShardHost.of(cluster.node(node)).replica(id)))) {
                 cut.run();
             }
         };
@@ -155,7 +157,7 @@ class RecoveryDuringMergeTest {
             cluster.until(
                     "both partners are deleted",
                     () -> nodes.stream()
-                            .allMatch(node -> cluster.node(node).shards().reports().stream()
+                            .allMatch(node -> ShardHost.of(cluster.node(node)).reports().stream()
                                     .allMatch(report -> report.shard() == MERGED)));
             cut.run();
         }
@@ -241,8 +243,8 @@ class RecoveryDuringMergeTest {
         for (Catalogue.Listed row : cluster.catalogue().rows()) {
             cluster.until("shard " + row.id() + " agrees with its row", () -> {
                 ShardReplica leader = cluster.awaitLeader(row.id());
-                return leader.shardView().descriptor().isRetired() == row.isRetired()
-                        && leader.shardView().prepared().frozen() == null;
+                return ShardParts.view(leader).descriptor().isRetired() == row.isRetired()
+                        && ShardParts.view(leader).prepared().frozen() == null;
             });
         }
         cluster.verify();
@@ -284,7 +286,7 @@ class RecoveryDuringMergeTest {
                 .recover(target, survivor, true, SYSTEM, soon())
                 .join();
         cluster.until("the intake is closed", () -> {
-            Intake intake = cluster.awaitLeader(target).shardView().intake();
+            Intake intake = ShardParts.view(cluster.awaitLeader(target)).intake();
             return intake == null || !intake.isOpen();
         });
     }

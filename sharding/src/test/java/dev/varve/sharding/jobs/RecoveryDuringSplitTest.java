@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -74,9 +75,9 @@ class RecoveryDuringSplitTest {
         cluster.beforeCall = (_, _) -> {};
         var _ = cluster.restorePower(Seeds.random(Seeds.first()));
         cluster.start(List.of("a"));
-        cluster.until("the parent is open", () -> cluster.node("a").shards().replica(parent) != null);
+        cluster.until("the parent is open", () -> ShardHost.of(cluster.node("a")).replica(parent) != null);
         Survivor survivor =
-                Objects.requireNonNull(cluster.node("a").shards().recoveries().survivor(parent));
+                Objects.requireNonNull(ShardHost.of(cluster.node("a")).recoveries().survivor(parent));
         assertThat(survivor.unappliedChildren()).containsExactly(parent + 1);
     }
 
@@ -88,7 +89,7 @@ class RecoveryDuringSplitTest {
     private void recover(int shard) {
         cluster.until(
                 "the node has a replica of shard " + shard,
-                () -> cluster.node("a").shards().replica(shard) != null);
+                () -> ShardHost.of(cluster.node("a")).replica(shard) != null);
         var _ = cluster.admin("a").recover(shard, "a", true, SYSTEM, soon()).join();
     }
 

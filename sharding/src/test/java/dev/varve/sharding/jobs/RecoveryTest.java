@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.NodeHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
@@ -79,7 +80,7 @@ class RecoveryTest {
     }
 
     private ShardReplica replica(String node, int shard) {
-        return Objects.requireNonNull(cluster.node(node).shards().replica(shard));
+        return Objects.requireNonNull(ShardHost.of(cluster.node(node)).replica(shard));
     }
 
     @Test
@@ -95,7 +96,7 @@ class RecoveryTest {
         cutPower(lost);
         cluster.start(List.of(survivor));
         cluster.until(
-                "the root has a leader", () -> cluster.node(survivor).shards().hasTime());
+                "the root has a leader", () -> ShardHost.of(cluster.node(survivor)).hasTime());
         cluster.forgetAcknowledged("first");
 
         recoverDespitePowerCut(2, survivor);
@@ -114,7 +115,7 @@ class RecoveryTest {
             String target = lost.get(shard.id() - 1);
             cluster.until(
                     "the old replica is deleted",
-                    () -> cluster.node(target).shards().report(shard.id()) == null);
+                    () -> ShardHost.of(cluster.node(target)).report(shard.id()) == null);
             cluster.run(survivor, admin -> admin.move(shard.id(), null, target, SYSTEM, soon()));
         }
         cluster.verify();
@@ -126,9 +127,9 @@ class RecoveryTest {
     void aSurvivorThatIsBeingReopenedIsNotTakenForLost() {
         String survivor = holders.getLast();
         cutPower(holders.subList(0, 2));
-        ShardHost host = cluster.node(survivor).shards();
+        ShardHost host = ShardHost.of(cluster.node(survivor));
         CompletableFuture<Boolean> seemsLost = new CompletableFuture<>();
-        host.listen(new ShardHost.Listener() {
+        host.nodeHost().listen(new NodeHost.Listener() {
             @Override
             public void started(ShardReplica replica) {}
 
@@ -208,7 +209,7 @@ class RecoveryTest {
                     .as("a write of the old majority")
                     .isNull();
             return lost.stream()
-                    .flatMap(node -> cluster.node(node).shards().reports().stream())
+                    .flatMap(node -> ShardHost.of(cluster.node(node)).reports().stream())
                     .allMatch(report -> report.state() == ReplicaReport.State.FAILED
                             && report.trouble().contains("before the recovery"));
         });

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
@@ -189,7 +190,7 @@ class ShardJobsTest {
             cluster.until("the logs have dropped the split", () -> {
                 cluster.submit(new Write().put(bytes("filler"), value).command(SYSTEM));
                 return List.of("a", "b").stream().allMatch(name -> {
-                    ShardReplica replica = cluster.node(name).shards().replica(1);
+                    ShardReplica replica = ShardHost.of(cluster.node(name)).replica(1);
                     return replica != null && replica.store().state().log().firstIndex() > split;
                 });
             });
@@ -215,7 +216,7 @@ class ShardJobsTest {
                 cluster.wipe(name);
                 cluster.start(List.of(name));
                 cluster.until(name + " is ready", () -> cluster.node(name).unready() == null);
-                assertThat(cluster.node(name).shards().reports())
+                assertThat(ShardHost.of(cluster.node(name)).reports())
                         .singleElement()
                         .matches(report -> report.voters().contains(report.member()));
             }

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardParts;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -66,7 +67,7 @@ class ShardLevelTest {
         long floor = cluster.awaitLeader(1).store().revision() + TimeUnit.HOURS.toMicros(1);
         cluster.until("the root is ahead", () -> {
             CompletableFuture<ShardReply> reply = new CompletableFuture<>();
-            Objects.requireNonNull(cluster.awaitLeader(0).requests().shardLeader())
+            Objects.requireNonNull(ShardParts.leader(cluster.awaitLeader(0)))
                     .handle(new ShardRequest.Raise(floor), reply::complete);
             return reply.join() instanceof ShardReply.Done;
         });

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardHost;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -259,7 +260,7 @@ final class SimulatedCluster implements AutoCloseable {
     @Nullable
     String leader(int shard) {
         for (Map.Entry<String, ClusterNode> node : nodes.entrySet()) {
-            ShardReplica replica = node.getValue().shards().replica(shard);
+            ShardReplica replica = ShardHost.of(node.getValue()).replica(shard);
             if (replica != null
                     && replica.leadingTerm() != 0
                     && !disk(node.getKey()).faults().crashed()) {
@@ -272,7 +273,7 @@ final class SimulatedCluster implements AutoCloseable {
     ShardReplica awaitLeader(int shard) {
         return await("shard " + shard + " has a leader", () -> {
             String name = leader(shard);
-            return name == null ? null : node(name).shards().replica(shard);
+            return name == null ? null : ShardHost.of(node(name)).replica(shard);
         });
     }
 
@@ -323,7 +324,7 @@ final class SimulatedCluster implements AutoCloseable {
     Outcome.@Nullable Committed trySubmit(Command command) {
         for (ClusterNode node : nodes.values()) {
             Shards shards = Shards.of(node);
-            ShardReplica replica = node.shards()
+            ShardReplica replica = ShardHost.of(node)
                     .replica(shards.map().shardWith(command.homeKey()).id());
             if (replica != null && replica.leadingTerm() != 0) {
                 CompletableFuture<@Nullable Outcome> ending = new CompletableFuture<>();
@@ -385,7 +386,7 @@ final class SimulatedCluster implements AutoCloseable {
 
     private ShardReplica current(String name, int shard) {
         return await(name + " is current in shard " + shard, () -> {
-            ShardReplica replica = node(name).shards().replica(shard);
+            ShardReplica replica = ShardHost.of(node(name)).replica(shard);
             if (replica == null) {
                 return null;
             }
@@ -418,7 +419,7 @@ final class SimulatedCluster implements AutoCloseable {
                 && catalogue.runningJobs().isEmpty()
                 && catalogue.listed().stream()
                         .allMatch(shard -> names.stream()
-                                .map(name -> node(name).shards().replica(shard.id()))
+                                .map(name -> ShardHost.of(node(name)).replica(shard.id()))
                                 .filter(Objects::nonNull)
                                 .map(replica -> replica.store().nodeId())
                                 .toList()
@@ -441,7 +442,7 @@ final class SimulatedCluster implements AutoCloseable {
     private String state() {
         StringBuilder state = new StringBuilder();
         nodes.forEach((name, node) ->
-                state.append(name + ": " + node.unready() + " " + node.shards().reports() + "\n"));
+                state.append(name + ": " + node.unready() + " " + ShardHost.of(node).reports() + "\n"));
         try {
             return state
                     + String.valueOf(

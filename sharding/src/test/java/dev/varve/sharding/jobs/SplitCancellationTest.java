@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.FIRST;
 import static dev.varve.sharding.jobs.Scene.THREE;
@@ -227,7 +228,7 @@ class SplitCancellationTest {
     private static CompletableFuture<byte[]> sendLate(SimulatedCluster cluster, Job job) {
         String leader = cluster.awaitLeader(1).transport().identity().node();
         Order order = new Order.Split(leader, 1, 1, job.key(), job.child());
-        Peers peers = cluster.node(leader.equals("a") ? "b" : "a").shards().peers();
+        Peers peers = ShardHost.of(cluster.node(leader.equals("a") ? "b" : "a")).peers();
         return peers.tasks().start(() -> peers.call(leader, 0, order.message(), order, peers.in(10_000)));
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.systemtests.chaos;
 
+import dev.varve.replication.node.ShardHost;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,5 +1,6 @@
 package dev.varve.systemtests.steps;
 
+import dev.varve.replication.node.ShardParts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.backup.progress.ProgressListener;
@@ -229,7 +230,7 @@ final class SurvivorTrial {
                                                     .count()
                                             == 1
                                     && survivor.shards().host().replicas().stream()
-                                                    .filter(replica -> replica.shardView()
+                                                    .filter(replica -> ShardParts.view(replica)
                                                             .descriptor()
                                                             .has(key))
                                                     .count()
