@@ -22,10 +22,11 @@ import org.jspecify.annotations.Nullable;
 public record ExpiryTime(long micros) implements Operation, SystemRows {
 
     /** The key of the row. */
-    static final byte[] KEY = {8};
+    @SuppressWarnings("MutablePublicArray") // No reader changes it.
+    public static final byte[] KEY = {8};
 
     /** Returns the time in the row, or 0 if there is none. */
-    static long of(@Nullable Entry row) {
+    public static long of(@Nullable Entry row) {
         return row == null ? 0 : ByteBuffer.wrap(row.value()).getLong();
     }
 

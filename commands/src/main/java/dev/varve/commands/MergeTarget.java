@@ -411,7 +411,7 @@ final class MergeTarget {
         copy.isCurrent = false;
         SystemRows delete = frames -> {
             if (range != null) {
-                Slices.addRangeDelete(frames, Frames.USER, range);
+                Slice.addRangeDelete(frames, Frames.USER, range);
             }
             return frames;
         };

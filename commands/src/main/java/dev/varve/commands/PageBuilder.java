@@ -1,5 +1,17 @@
 package dev.varve.commands;
 
+import java.util.function.LongSupplier;
+import java.util.function.IntConsumer;
+import java.io.IOException;
+import dev.varve.storage.versions.RangeReader;
+import dev.varve.storage.versions.RangeItem;
+import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.engine.LogCompactedException;
+import dev.varve.storage.engine.AppliedWrites;
+import dev.varve.storage.Store;
+import dev.varve.commands.shards.MergePlan;
+import dev.varve.commands.shards.Intake.Position;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Slice;
 import dev.varve.storage.KeyRange;
@@ -27,16 +39,17 @@ import org.jspecify.annotations.Nullable;
  * <p>The target makes one write of a page. There a range delete spares the puts of the same write, so it removes the
  * earlier changes here. A write of the source has its range deletes before its puts. Not thread-safe.
  */
-final class PageBuilder {
+@SuppressWarnings("exports") // The engine and the formats are exported only to some modules.
+public final class PageBuilder {
 
     private static final int BYTES_MAX = 1 << 20;
     private static final byte[] NOTHING = {};
 
     /** A put, or a delete if it has no value. */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    record Change(byte @Nullable [] value, long deadlineMicros, int marks, long origin) {
+    public record Change(byte @Nullable [] value, long deadlineMicros, int marks, long origin) {
 
-        static final Change DELETE = new Change(null, 0, 0, 0);
+        public static final Change DELETE = new Change(null, 0, 0, 0);
     }
 
     private record RangeDelete(int keyspace, KeyRange range) {}
@@ -60,7 +73,7 @@ final class PageBuilder {
     private long scannedBytes;
 
     /** @param keys the range of the source */
-    PageBuilder(KeyRange keys, int batchBytesMax) {
+    public PageBuilder(KeyRange keys, int batchBytesMax) {
         this.keys = keys;
         this.rows = rowsOf(keys);
         this.bytesMax = Math.min(BYTES_MAX, batchBytesMax);
@@ -87,14 +100,14 @@ final class PageBuilder {
         };
     }
 
-    boolean isFull() {
+    public boolean isFull() {
         return logBytes + scannedBytes >= bytesMax;
     }
 
     // ---- The log ----
 
     /** Notes a frame of the record that is being read. */
-    void read(FrameCursor frame, long revision) {
+    public void read(FrameCursor frame, long revision) {
         recordBytes += frame.length() + Long.BYTES;
         int keyspace = frame.keyspace();
         byte kind = frame.kind();
@@ -112,7 +125,7 @@ final class PageBuilder {
     }
 
     /** Adds the record that was read. Returns false if it belongs to the next page. The first one always fits. */
-    boolean addRecord() {
+    public boolean addRecord() {
         boolean fits = logBytes == 0 || logBytes + recordBytes <= bytesMax;
         if (fits) {
             record.forEach(Runnable::run);
@@ -144,7 +157,7 @@ final class PageBuilder {
      *
      * @param timeMicros the time by which the source counts its generations of requests
      */
-    List<KeyRange> unscanned(byte[] cursor, long timeMicros) {
+    public List<KeyRange> unscanned(byte[] cursor, long timeMicros) {
         return Stream.of(
                         indexKeys(Frames.USER, keys),
                         indexKeys(Frames.SYSTEM, RequestRecord.liveRows(timeMicros)),
@@ -159,7 +172,7 @@ final class PageBuilder {
      * Adds an entry of the scan. Returns false if it belongs to the next page. The first one always fits, since the log
      * of a busy source would otherwise keep a large value out of every page.
      */
-    boolean addEntry(byte[] indexKey, Change put) {
+    public boolean addEntry(byte[] indexKey, Change put) {
         byte[] value = put.value;
         long bytes = Frames.HEADER_BYTES + 2L * Long.BYTES + indexKey.length + (value == null ? 0 : value.length);
         if (scannedBytes > 0 && logBytes + scannedBytes + bytes > bytesMax) {
@@ -172,22 +185,52 @@ final class PageBuilder {
         return true;
     }
 
-    long scannedBytes() {
+    /** Adds the entries of a store after a cursor, as of a registered revision. Returns the next cursor. */
+    public byte[] scan(StateMachine state, byte[] cursor, long revision, IntConsumer reserve)
+            throws IOException {
+        for (KeyRange section : unscanned(cursor, state.log().clock().steadyMicros())) {
+            try (RangeReader items = state.range(section.start(), section.end(), true, revision)) {
+                for (RangeItem item = next(items, reserve); item != null; item = next(items, reserve)) {
+                    IndexEntry entry = item.entry();
+                    Change put = new Change(
+                            item.value(), entry.deadlineMicros(), entry.marks(), entry.reportedRevision());
+                    if (!addEntry(item.indexKey(), put)) {
+                        return item.indexKey();
+                    } else if (isFull()) {
+                        return KeyRange.successor(item.indexKey());
+                    }
+                }
+            }
+        }
+        return Position.end();
+    }
+
+    private static @Nullable RangeItem next(RangeReader items, IntConsumer reserve) throws IOException {
+        reserve.accept(items.longValueAhead());
+        return items.next();
+    }
+
+    public long scannedBytes() {
         return scannedBytes;
     }
 
     /** Returns the changes. This is the last call but for {@link #scannedBytes}. */
-    Slice finish() {
+    public Slice finish() {
         FrameEncoder frames = new FrameEncoder(changes.isEmpty() ? 0 : Math.toIntExact(logBytes + scannedBytes));
-        ranges.forEach(each -> Slices.addRangeDelete(frames, each.keyspace, each.range));
+        ranges.forEach(each -> Slice.addRangeDelete(frames, each.keyspace, each.range));
         changes.forEach((indexKey, change) ->
                 add(frames, IndexKey.keyspace(indexKey), IndexKey.key(indexKey, indexKey.length), change));
         changes.clear(); // A large value would be in memory three times.
         return Slice.of(frames, false);
     }
 
+    /** Returns whether a frame of a page changes a request row. */
+    public static boolean isRequest(FrameCursor frame) {
+        return frame.keyspace() == Frames.SYSTEM && RequestRecord.isRow(frame.key());
+    }
+
     /** Adds a change to a client write. */
-    static void add(FrameEncoder frames, int keyspace, byte[] key, Change change) {
+    public static void add(FrameEncoder frames, int keyspace, byte[] key, Change change) {
         boolean first = frames.frames() == 0;
         if (change.value == null) {
             frames.add(FrameKind.DELETE, first, keyspace, key, NOTHING);

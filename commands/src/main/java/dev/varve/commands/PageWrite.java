@@ -65,7 +65,7 @@ final class PageWrite implements Role {
     static NavigableMap<byte[], Change> requestsIn(Slice page) {
         NavigableMap<byte[], Change> requests = new TreeMap<>(Arrays::compareUnsigned);
         Slice.forEach(ByteBuffer.wrap(page.frames()), frame -> {
-            if (isRequest(frame)) {
+            if (PageBuilder.isRequest(frame)) {
                 boolean puts = frame.kind() == FrameKind.PUT;
                 requests.put(frame.key(), puts ? new Change(frame.value(), 0, 0, frame.origin()) : Change.DELETE);
             }
@@ -73,15 +73,11 @@ final class PageWrite implements Role {
         return requests;
     }
 
-    static boolean isRequest(FrameCursor frame) {
-        return frame.keyspace() == Frames.SYSTEM && RequestRecord.isRow(frame.key());
-    }
-
     /** Adds a page to a write, with these rows in place of its request rows. A large value is copied only once. */
     static FrameEncoder addTo(FrameEncoder write, Slice page, Slice rows) {
         write.expect(page.frames().length + rows.frames().length);
         Slice.forEach(ByteBuffer.wrap(page.frames()), frame -> {
-            if (!isRequest(frame)) {
+            if (!PageBuilder.isRequest(frame)) {
                 Slice.copy(frame, write);
             }
         });

@@ -1,7 +1,7 @@
 package dev.varve.commands;
 
-/** Faults that a test can switch on in a {@link ShardLeader} or a sequencer, to show that its checks find them. */
-enum PlantedBug {
+/** Faults that a test can switch on in a {@code ShardLeader} or a sequencer, to show that its checks find them. */
+public enum PlantedBug {
     LOCK_IGNORES_EXPIRY,
     LATE_PIECE,
     SPLIT_IGNORES_LOCKS,

@@ -35,7 +35,7 @@ public final class RangeCopy {
         long revision = source.openSnapshot();
         try {
             FrameEncoder opening = ClusterLevel.row(needed);
-            Slices.addRangeDelete(opening, Frames.USER, keys);
+            Slice.addRangeDelete(opening, Frames.USER, keys);
             // Otherwise expiry would pass over the earlier deadlines of the copy.
             opening.add(FrameKind.DELETE, false, Frames.SYSTEM, SweptTime.KEY, new byte[0]);
             target.amend(opening.behind(new RevisionFrame(revision + 1, RevisionFrame.SETTLES_ALL)));
@@ -44,7 +44,7 @@ public final class RangeCopy {
                     throw new InterruptedIOException("interrupted");
                 }
                 PageBuilder page = new PageBuilder(keys, Integer.MAX_VALUE);
-                at = new Position(revision, 0, SourcePages.scan(source, page, at.cursor(), revision, _ -> {}));
+                at = new Position(revision, 0, page.scan(source, at.cursor(), revision, _ -> {}));
                 FrameEncoder puts = puts(page.finish(), needed >= ClusterLevel.VERSION_0_5);
                 if (puts.frames() > 0) {
                     target.amend(puts);
@@ -58,7 +58,7 @@ public final class RangeCopy {
     private static FrameEncoder puts(Slice page, boolean withOrigins) {
         FrameEncoder puts = new FrameEncoder(page.frames().length);
         Slice.forEach(ByteBuffer.wrap(page.frames()), frame -> {
-            if (!PageWrite.isRequest(frame)) {
+            if (!PageBuilder.isRequest(frame)) {
                 Change put = new Change(
                         frame.value(), frame.deadlineMicros(), frame.marks(), withOrigins ? frame.origin() : 0);
                 PageBuilder.add(puts, frame.keyspace(), frame.key(), put);

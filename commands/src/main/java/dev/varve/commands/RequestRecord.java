@@ -75,7 +75,7 @@ public record RequestRecord(
     record Earlier(byte[] mark, int failedCondition, long currentRevision, long[] counters, List<Result> results) {}
 
     /** Returns the generation of a point in log time. */
-    static long generation(long timeMicros) {
+    public static long generation(long timeMicros) {
         return timeMicros / GENERATION_MICROS;
     }
 

@@ -41,8 +41,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class Slices implements Proposer {
 
-    private static final byte[] UNBOUNDED = {};
-
     /** The heap must hold a write so many times. One node may be its home, and lead or follow each participant. */
     private static final int HEAP_COPIES = 20;
 
@@ -174,7 +172,7 @@ final class Slices implements Proposer {
         for (Descriptor shard : shards) {
             KeyRange part = shard.clip(range);
             if (!part.isEmpty()) {
-                addRangeDelete(encoder(frames, shard.id()), Frames.USER, part);
+                Slice.addRangeDelete(encoder(frames, shard.id()), Frames.USER, part);
             }
         }
     }
@@ -210,12 +208,6 @@ final class Slices implements Proposer {
             }
         });
         return earliest[0];
-    }
-
-    /** Adds the delete of a range that is not empty to a client write. */
-    static void addRangeDelete(FrameEncoder write, int keyspace, KeyRange range) {
-        byte[] end = range.end() == null ? UNBOUNDED : range.end();
-        write.add(FrameKind.RANGE_DELETE, write.frames() == 0, keyspace, Descriptor.start(range), end);
     }
 
     private FrameEncoder addDecision(FrameEncoder write) {

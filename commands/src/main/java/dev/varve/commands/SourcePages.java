@@ -82,7 +82,7 @@ public final class SourcePages {
                 : readLog(page, from, revision, reserve);
         boolean hasLog = next.revision() == revision;
         if (hasLog && !page.isFull()) {
-            next = new Position(revision, 0, scan(state, page, from.cursor(), revision, reserve));
+            next = new Position(revision, 0, page.scan(state, from.cursor(), revision, reserve));
         }
         PageReply.Needs needs =
                 new PageReply.Needs(state.clusterLevel(), ExpiryTime.at(store, revision), usersRevision.getAsLong());
@@ -114,30 +114,5 @@ public final class SourcePages {
             reserve.accept(frame.length());
             sink.change(frame);
         });
-    }
-
-    private static @Nullable RangeItem next(RangeReader items, IntConsumer reserve) throws IOException {
-        reserve.accept(items.longValueAhead());
-        return items.next();
-    }
-
-    /** Returns the next cursor. */
-    static byte[] scan(StateMachine state, PageBuilder page, byte[] cursor, long revision, IntConsumer reserve)
-            throws IOException {
-        for (KeyRange section : page.unscanned(cursor, state.log().clock().steadyMicros())) {
-            try (RangeReader items = state.range(section.start(), section.end(), true, revision)) {
-                for (RangeItem item = next(items, reserve); item != null; item = next(items, reserve)) {
-                    IndexEntry entry = item.entry();
-                    PageBuilder.Change put = new PageBuilder.Change(
-                            item.value(), entry.deadlineMicros(), entry.marks(), entry.reportedRevision());
-                    if (!page.addEntry(item.indexKey(), put)) {
-                        return item.indexKey();
-                    } else if (page.isFull()) {
-                        return KeyRange.successor(item.indexKey());
-                    }
-                }
-            }
-        }
-        return Position.end();
     }
 }

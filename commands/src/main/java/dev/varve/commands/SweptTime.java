@@ -17,10 +17,11 @@ import java.util.List;
  *
  * @param micros cluster time
  */
-record SweptTime(long micros) implements Operation {
+public record SweptTime(long micros) implements Operation {
 
     /** The key of the row. Its value is like that of the {@link ExpiryTime}. */
-    static final byte[] KEY = {35};
+    @SuppressWarnings("MutablePublicArray") // No reader changes it.
+    public static final byte[] KEY = {35};
 
     @Override
     public List<byte[]> keys() {

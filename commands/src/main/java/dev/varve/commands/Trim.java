@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.shards.Slice;
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.storage.KeyRange;
@@ -34,10 +35,10 @@ public final class Trim {
     public static FrameEncoder addTo(FrameEncoder frames, Descriptor shard) {
         byte[] start = Descriptor.start(shard.range());
         if (start.length > 0) {
-            Slices.addRangeDelete(frames, Frames.USER, new KeyRange(null, start));
+            Slice.addRangeDelete(frames, Frames.USER, new KeyRange(null, start));
         }
         if (shard.range().end() != null) {
-            Slices.addRangeDelete(
+            Slice.addRangeDelete(
                     frames, Frames.USER, KeyRange.atLeast(shard.range().end()));
         }
         if (shard.id() == Descriptor.ROOT) {
@@ -66,6 +67,6 @@ public final class Trim {
     }
 
     private static void deleteRows(FrameEncoder frames, byte[] from, byte[] to) {
-        Slices.addRangeDelete(frames, Frames.SYSTEM, new KeyRange(from, to));
+        Slice.addRangeDelete(frames, Frames.SYSTEM, new KeyRange(from, to));
     }
 }

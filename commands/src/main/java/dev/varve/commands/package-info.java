@@ -24,11 +24,8 @@
  * }
  * }
  *
- * <p>With shards, each shard has its own sequencer, and a {@code ShardLeader} keeps foreign keys out of it. A command
- * with keys in several shards commits in two phases. {@code SpanningWrite} locks, runs, prepares and decides it in the
- * shard of its first key. A {@code Participant} answers in each other shard, and {@code Coordinator} spreads the
- * outcome. Read them in this order, after {@code docs/architecture-shards.md}. Their rows and messages are in
- * {@link dev.varve.commands.shards}.
+ * <p>Each shard has its own sequencer, and plugs into it by {@link dev.varve.commands.ShardHooks}. A store without
+ * shards has no hooks, and its commands have no {@link dev.varve.commands.Role}.
  *
  * <p>Threads: {@code submit} never blocks and may be called from any thread. The callback is called once, on the
  * caller's thread, the committing thread, a thread of the read pool, or the thread of another caller. It must be

@@ -7,25 +7,24 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The answer to a command. A second answer fails the test. */
-final class Answer implements Consumer<Outcome> {
+public final class Answer implements Consumer<Outcome> {
 
-    boolean given;
+    public boolean given;
     /** The revision of the commit, or -1. */
-    long committed = -1;
+    public long committed = -1;
 
     /** The results of the commit. */
     List<Result> results = List.of();
 
     /** The numbers in these results. */
-    long[] counters = {};
+    public long[] counters = {};
 
     /** The index of the failed condition, or -1. */
-    int failedCondition = -1;
+    public int failedCondition = -1;
 
-    long currentRevision = -1;
+    public long currentRevision = -1;
 
-    @Nullable
-    StoreException failure;
+    public @Nullable StoreException failure;
 
     /** Runs after the answer is recorded. */
     Runnable then = () -> {};

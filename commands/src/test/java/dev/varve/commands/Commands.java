@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 
 /** Commands of an anonymous sender. */
-final class Commands {
+public final class Commands {
 
     private Commands() {}
 
@@ -56,7 +56,7 @@ final class Commands {
         return of(List.of(), new WriteBatch(), operations);
     }
 
-    static Command transact(List<Condition> conditions, List<Operation> operations) {
+    public static Command transact(List<Condition> conditions, List<Operation> operations) {
         return new Command(
                 conditions,
                 new WriteBatch(),
@@ -68,7 +68,7 @@ final class Commands {
                 null);
     }
 
-    static Command transact(Operation... operations) {
+    public static Command transact(Operation... operations) {
         return transact(List.of(), List.of(operations));
     }
 
@@ -80,7 +80,7 @@ final class Commands {
         return writeIf(List.of(), changes);
     }
 
-    static Command put(byte[] key, byte[] value) {
+    public static Command put(byte[] key, byte[] value) {
         return new Write().put(key, value).command(Sender.ANONYMOUS);
     }
 
@@ -96,7 +96,7 @@ final class Commands {
         return new Write().ifRevision(key, revision).put(key, value).command(Sender.ANONYMOUS);
     }
 
-    static Command delete(byte[] key) {
+    public static Command delete(byte[] key) {
         return new Write().delete(key).command(Sender.ANONYMOUS);
     }
 

@@ -15,7 +15,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** A cursor over a copy of some entries, which later writes do not change. */
-final class ListCursor implements StoredCursor {
+public final class ListCursor implements StoredCursor {
 
     private final Iterator<Map.Entry<byte[], Stored>> entries;
     private final Set<byte[]> indexed;
@@ -26,7 +26,7 @@ final class ListCursor implements StoredCursor {
      * @param isIndexed tells whether the deadline of a key is indexed
      * @param whileReading runs before each step
      */
-    ListCursor(List<Map.Entry<byte[], Stored>> entries, Predicate<byte[]> isIndexed, Runnable whileReading) {
+    public ListCursor(List<Map.Entry<byte[], Stored>> entries, Predicate<byte[]> isIndexed, Runnable whileReading) {
         this.indexed = entries.stream()
                 .map(Map.Entry::getKey)
                 .filter(isIndexed)

@@ -394,7 +394,7 @@ final class SimulatedClients {
             Command command = due.isEmpty() || random.nextInt(4) > 0
                     ? Command.logTime(now)
                     : new Write()
-                            .add(new EndKeys(due, random.nextBoolean(), replica.store.revision()))
+                            .add(SequencerInternals.endKeys(due, random.nextBoolean(), replica.store.revision()))
                             .command(Sender.SYSTEM);
             replica.decide(
                     command,

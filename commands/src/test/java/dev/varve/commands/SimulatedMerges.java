@@ -307,11 +307,11 @@ final class SimulatedMerges {
         List<Operation> sweeps = new ArrayList<>();
         List<byte[]> deadlines = replica.store.noteKeys(DeadlineRow.of(0), DeadlineRow.end(), Integer.MAX_VALUE);
         if (!deadlines.isEmpty()) {
-            sweeps.add(new EndKeys(List.of(deadlines.get(random.nextInt(deadlines.size()))), random.nextBoolean()));
+            sweeps.add(SequencerInternals.endKeys(List.of(deadlines.get(random.nextInt(deadlines.size()))), random.nextBoolean()));
         }
         byte[] row = replica.store.rows.ceilingKey(anyKey(""));
         if (row != null) {
-            sweeps.add(new RowSweeper.Sweep(Generation.ofRow(row), replica.store));
+            sweeps.add(SequencerInternals.sweep(Generation.ofRow(row), replica.store));
         }
         for (Operation sweep : sweeps) {
             replica.decide(new Write().add(sweep).command(Sender.SYSTEM), WriteSequencer.NO_DEADLINE, _ -> {});

@@ -238,8 +238,8 @@ final class SimulatedPieces {
     /** Sweeps the generations of the runs and locks that have ended. */
     static void sweepEnded(SimulatedReplica replica) {
         RowSweeper sweeper = replica.sequencer.sweeper();
-        while (!sweeper.ended.isEmpty()) {
-            sweeper.submit(sweeper.ended.remove(), new ArrayDeque<>(), _ -> {});
+        while (!SequencerInternals.ended(sweeper).isEmpty()) {
+            SequencerInternals.sweep(sweeper, SequencerInternals.ended(sweeper).remove(), new ArrayDeque<>(), _ -> {});
         }
     }
 
@@ -247,7 +247,7 @@ final class SimulatedPieces {
     private static void sweepAll(SimulatedReplica replica) {
         for (byte[] row = replica.store.rows.ceilingKey(new byte[0]); row != null; ) {
             Generation generation = Generation.ofRow(row);
-            replica.sequencer.sweeper().ended.add(generation);
+            SequencerInternals.ended(replica.sequencer.sweeper()).add(generation);
             row = replica.store.rows.ceilingKey(generation.end());
         }
         sweepEnded(replica);

@@ -349,7 +349,7 @@ class SpanningWriteTest {
     @Test
     void theLargestWriteFitsIntoTheMemoryOfANodeThatLeadsAllItsShards() {
         cluster = new SimulatedShards(1, null);
-        cluster.memory = new SequencerMemory(leader(0).store, SequencerLimits.defaults(), 1);
+        cluster.memory = SequencerInternals.leastMemory(leader(0).store);
         cluster.splitAt("h", "p");
         int bytes = SimulatedStore.BATCH_BYTES_MAX / 2 - 100;
 
@@ -516,7 +516,7 @@ class SpanningWriteTest {
     @Test
     void aParticipantTakesItsChangesWhileACommandWaitsForMemory() {
         onOneNode(1L << 30);
-        FairBudget values = Objects.requireNonNull(cluster.memory).values;
+        FairBudget values = SequencerInternals.values(Objects.requireNonNull(cluster.memory));
         List<FairBudget.Waiter> waiters = new ArrayList<>();
         cluster.dropped = (_, request) -> request instanceof ShardRequest.Prepare
                 && waiters.isEmpty()
@@ -536,7 +536,7 @@ class SpanningWriteTest {
         List<Long> ofOthers = new ArrayList<>();
         cluster.dropped =
                 (_, request) -> (request instanceof ShardRequest.Prepare || request instanceof ShardRequest.Finish)
-                        && !(ofParticipants.add(memory.participants.used()) && ofOthers.add(memory.values.used()));
+                        && !(ofParticipants.add(SequencerInternals.participants(memory).used()) && ofOthers.add(SequencerInternals.values(memory).used()));
 
         assertThat(write(puts("a").put(bytes("q"), new byte[40_000])).failure).isNull();
         cluster.runFor(100);
@@ -1360,7 +1360,7 @@ class SpanningWriteTest {
         Answer ended = new Answer();
 
         parent.decide(
-                new Write().add(new EndKeys(rows, true)).command(Sender.SYSTEM), WriteSequencer.NO_DEADLINE, ended);
+                new Write().add(SequencerInternals.endKeys(rows, true)).command(Sender.SYSTEM), WriteSequencer.NO_DEADLINE, ended);
 
         assertThat(await(ended).committed).isPositive();
         assertThat(parent.store.count(DEADLINES)).isZero();

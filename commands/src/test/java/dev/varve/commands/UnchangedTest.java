@@ -1,6 +1,6 @@
 package dev.varve.commands;
 
-import static dev.varve.commands.SimulatedShards.bytes;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Condition.Unchanged;
@@ -108,6 +108,10 @@ class UnchangedTest {
         submit(new Write().put(KEY, VALUE));
 
         assertThat(holds(range, log.revision() + 1)).isTrue();
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(UTF_8);
     }
 
     @Test

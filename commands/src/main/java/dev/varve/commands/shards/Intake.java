@@ -41,11 +41,11 @@ public record Intake(MergePlan plan, boolean isOpen, Position position, long cop
             return cursor.length > 0 && cursor[0] == END;
         }
 
-        RowWriter write(RowWriter out) {
+        public RowWriter write(RowWriter out) {
             return out.i64(revision).i64(part).bytes(cursor);
         }
 
-        static Position read(RowReader in) {
+        public static Position read(RowReader in) {
             return new Position(in.i64(), in.i64(), in.bytes());
         }
     }
@@ -61,7 +61,8 @@ public record Intake(MergePlan plan, boolean isOpen, Position position, long cop
     }
 
     /** Returns whether a frame has the key of the row. */
-    static boolean concerns(FrameCursor frame) {
+    @SuppressWarnings("exports") // FrameCursor is exported only to some modules.
+    public static boolean concerns(FrameCursor frame) {
         return frame.keyspace() == Frames.SYSTEM
                 && frame.keyLength() == 1
                 && frame.payload().get(frame.keyOffset()) == KIND;

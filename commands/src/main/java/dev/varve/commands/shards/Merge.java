@@ -11,7 +11,7 @@ import java.util.List;
  * @param target the partner that has copied the other one
  * @param targetRange the range of the target before the merge
  * @param revision the revision of the decision. It is 0 except in the descriptor of the retired source. In the other
- *     two stores it is the revision of a row: {@link ShardView#mergeRevision}
+ *     two stores it is the revision of a row: {@code ShardView.mergeRevision}
  */
 public record Merge(int merged, int target, KeyRange targetRange, int source, KeyRange sourceRange, long revision) {
 

@@ -26,7 +26,7 @@ public record MergePlan(long job, int merged, long targetVersion, Descriptor sou
         return RowReader.decode("the plan of a merge", ByteBuffer.wrap(bytes), MergePlan::read);
     }
 
-    RowWriter write(RowWriter out) {
+    public RowWriter write(RowWriter out) {
         return out.i64(job)
                 .i32(merged)
                 .i64(targetVersion)
@@ -34,7 +34,7 @@ public record MergePlan(long job, int merged, long targetVersion, Descriptor sou
                 .i32(sourceEpoch);
     }
 
-    static MergePlan read(RowReader in) {
+    public static MergePlan read(RowReader in) {
         return new MergePlan(in.i64(), in.i32(), in.i64(), Descriptor.decode(in.bytes()), in.i32());
     }
 }

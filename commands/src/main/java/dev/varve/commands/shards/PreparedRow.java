@@ -75,7 +75,7 @@ public record PreparedRow(
     }
 
     /** Like {@link #decode}, but leaves out the slice. */
-    static PreparedRow decodeLocks(byte[] key, ByteBuffer value) {
+    public static PreparedRow decodeLocks(byte[] key, ByteBuffer value) {
         return RowReader.decodeWithMerges(WHAT, value, in -> read(key, in, false));
     }
 

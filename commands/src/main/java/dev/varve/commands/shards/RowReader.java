@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Reads what a {@link RowWriter} has written. */
-final class RowReader {
+public final class RowReader {
 
     private final ByteBuffer in;
     private final int format;
@@ -27,7 +27,7 @@ final class RowReader {
      * @param what names the value in an error
      * @throws StoreException of kind {@code CORRUPTION} if the bytes are no such value
      */
-    static <T> T decode(String what, ByteBuffer value, Function<RowReader, T> fields) {
+    public static <T> T decode(String what, ByteBuffer value, Function<RowReader, T> fields) {
         return decode(what, value, RowWriter.FORMAT, fields);
     }
 
@@ -53,19 +53,19 @@ final class RowReader {
         return format == RowWriter.FORMAT_WITH_MERGES;
     }
 
-    int u8() {
+    public int u8() {
         return Byte.toUnsignedInt(in.get());
     }
 
-    int i32() {
+    public int i32() {
         return in.getInt();
     }
 
-    long i64() {
+    public long i64() {
         return in.getLong();
     }
 
-    byte[] bytes() {
+    public byte[] bytes() {
         byte[] bytes = new byte[count()];
         in.get(bytes);
         return bytes;

@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the value of a row: {@code docs/formats/shards.md}. Numbers are big-endian. */
-final class RowWriter {
+public final class RowWriter {
 
     /** The first byte of each value. */
     static final int FORMAT = 1;
@@ -17,28 +17,28 @@ final class RowWriter {
 
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
-    RowWriter() {
+    public RowWriter() {
         this(false);
     }
 
-    RowWriter(boolean hasMerges) {
+    public RowWriter(boolean hasMerges) {
         u8(hasMerges ? FORMAT_WITH_MERGES : FORMAT);
     }
 
-    RowWriter u8(int value) {
+    public RowWriter u8(int value) {
         out.write(value);
         return this;
     }
 
-    RowWriter i32(int value) {
+    public RowWriter i32(int value) {
         return u8(value >> 24).u8(value >> 16).u8(value >> 8).u8(value);
     }
 
-    RowWriter i64(long value) {
+    public RowWriter i64(long value) {
         return i32((int) (value >> Integer.SIZE)).i32((int) value);
     }
 
-    RowWriter bytes(byte[] bytes) {
+    public RowWriter bytes(byte[] bytes) {
         i32(bytes.length);
         out.writeBytes(bytes);
         return this;
@@ -66,7 +66,7 @@ final class RowWriter {
         return this;
     }
 
-    byte[] finish() {
+    public byte[] finish() {
         return out.toByteArray();
     }
 }

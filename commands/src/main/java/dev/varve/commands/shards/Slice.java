@@ -1,5 +1,6 @@
 package dev.varve.commands.shards;
 
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameCursor;
@@ -119,6 +120,13 @@ public record Slice(byte[] frames, boolean shrinks) {
             throw new StoreException(
                     StoreException.Kind.CORRUPTION, "cannot decode the changes of a write: " + e.getMessage(), e);
         }
+    }
+
+    /** Adds the delete of a range that is not empty to a client write. */
+    @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
+    public static void addRangeDelete(FrameEncoder write, int keyspace, KeyRange range) {
+        byte[] end = range.end() == null ? new byte[0] : range.end();
+        write.add(FrameKind.RANGE_DELETE, write.frames() == 0, keyspace, Descriptor.start(range), end);
     }
 
     /** Adds the current frame of a cursor to a client write. */

@@ -1,14 +1,11 @@
 /**
- * The rows and messages of shards: {@code docs/architecture-shards.md}.
+ * The stored formats of shards: {@code docs/architecture-shards.md}. Tools read them without the module
+ * {@code sharding}.
  *
- * <p>A {@link dev.varve.commands.shards.Descriptor} has the range of a shard, and a
- * {@link dev.varve.commands.shards.ShardView} keeps it in memory on each replica, with the
- * {@link dev.varve.commands.shards.PreparedKeys}. A {@link dev.varve.commands.shards.LockSet} holds the locks of one
- * attempt in other shards, and {@link dev.varve.commands.shards.RemoteKeys} reads under them. It sends a
- * {@link dev.varve.commands.shards.ShardRequest} through {@link dev.varve.commands.shards.ShardCalls}, and the
- * {@code ShardLeader} of the other shard answers.
- *
- * <p>Threads: nothing here owns a thread or knows Raft. Only the non-resident reads of {@code RemoteKeys} block.
+ * <p>A {@link dev.varve.commands.shards.Descriptor} has the range of a shard, and
+ * {@link dev.varve.commands.shards.WrongShard} refuses a key outside it. A
+ * {@link dev.varve.commands.shards.PreparedRow} and a {@link dev.varve.commands.shards.DecisionRow} record a two-phase
+ * commit, and an {@link dev.varve.commands.shards.Intake} the copy for a merge.
  */
 @NullMarked
 package dev.varve.commands.shards;

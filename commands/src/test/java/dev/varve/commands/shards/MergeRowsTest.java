@@ -93,25 +93,17 @@ class MergeRowsTest {
     }
 
     @Test
-    void aPreparedRowFreezesTheSourceUntilItsFinishIsVisible() {
+    void theBytesOfARowThatFreezesASourceStayAsTheyAre() {
         AttemptId attempt = new AttemptId(4, 1, 1);
         byte[] key = PreparedRow.key(attempt);
         Descriptor retired = source.retiredAsSource(merge);
         byte[] value = new PreparedRow(attempt, List.of(), List.of(source.range()), Slice.EMPTY, retired).encode();
-        PreparedKeys prepared = new PreparedKeys(() -> 0);
 
         assertThat(hex(value))
                 .isEqualTo("02" + "00000048" + hex(retired.encode()) + "00000000" + "00000001" + "01000000016d"
                         + "010000000170" + "00" + "00000000");
         assertThat(PreparedRow.decode(key, value).retired()).isEqualTo(retired);
         assertThatNoPrefixIsDecoded(value, cut -> PreparedRow.decode(key, cut));
-
-        prepared.add(PreparedRow.decodeLocks(key, ByteBuffer.wrap(value)));
-        FrameEncoder finish = new FrameEncoder(0).add(FrameKind.DELETE, true, Frames.SYSTEM, key, new byte[0]);
-        Slice.forEach(finish.payload(), prepared::applying);
-        assertThat(prepared.frozen()).isEqualTo(retired);
-        prepared.published(1);
-        assertThat(prepared.frozen()).isNull();
     }
 
     @Test
@@ -131,33 +123,5 @@ class MergeRowsTest {
         assertThat(Intake.decode(intake.encode())).usingRecursiveComparison().isEqualTo(intake);
         assertThatNoPrefixIsDecoded(intake.encode(), Intake::decode);
         assertThat(puts).containsExactly(true, false, false);
-    }
-
-    @Test
-    void theBytesOfAPageAndItsRequestStayAsTheyAre() {
-        MergePlan plan = new MergePlan(3, 9, 2, source, 1);
-        Intake.Position position = new Intake.Position(5, 6, bytes("n"));
-        String positionBytes = "0000000000000005" + "0000000000000006" + "000000016e";
-        Slice changes = Slice.of(source.addTo(new FrameEncoder(0)), false);
-        byte[] request = new PageRequest(plan, position, 7).encode();
-        byte[] page = new PageReply.Page(changes, position, true, 7, new PageReply.Needs(9, 10, 11)).encode();
-
-        assertThat(hex(request)).isEqualTo(hex(plan.encode()) + positionBytes + "0000000000000007");
-        assertThat(hex(page))
-                .isEqualTo("01" + positionBytes + "01" + "0000000000000007" + "00000009" + "000000000000000a"
-                        + "000000000000000b" + "00000034" + hex(changes.frames()));
-        assertThat(PageRequest.decode(request).encode()).isEqualTo(request);
-        assertThat(PageReply.Page.decode(page).encode()).isEqualTo(page);
-        page[page.length - 1]++;
-        assertThatThrownBy(() -> PageReply.Page.decode(page)).hasMessageContaining("checksum");
-    }
-
-    @Test
-    void plansAndStatusesTravel() {
-        MergePlan plan = new MergePlan(3, 9, 2, source, 1);
-        MergeStatus status = new MergeStatus(MergeStatus.State.READY, 1, 2, "slow");
-
-        assertThat(MergePlan.decode(plan.encode())).isEqualTo(plan);
-        assertThat(MergeStatus.decode(status.encode())).isEqualTo(status);
     }
 }

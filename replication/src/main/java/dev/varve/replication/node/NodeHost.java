@@ -1,7 +1,6 @@
 package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.levels.ValueLimitRaising;

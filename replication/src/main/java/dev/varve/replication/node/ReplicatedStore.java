@@ -11,7 +11,6 @@ import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.AppliedQuestions;

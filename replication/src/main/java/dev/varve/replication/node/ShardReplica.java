@@ -2,7 +2,6 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.raft.Transfers;
 import dev.varve.replication.transport.RaftTransport;
