@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.replication.node.ShardParts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.ShardView;
@@ -8,6 +7,7 @@ import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.server.RawClient.Answer;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.log.Log;
 import java.io.ByteArrayInputStream;

@@ -3,13 +3,13 @@ package dev.varve.server;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.commands.Sender;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.Eventually;

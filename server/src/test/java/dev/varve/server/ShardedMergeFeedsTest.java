@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.replication.node.ShardParts;
 import static dev.varve.server.ShardedCluster.until;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
@@ -11,7 +10,6 @@ import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.messages.ShardCodec;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transport.CallHandler;
@@ -20,6 +18,8 @@ import dev.varve.server.resp.RedisSocket;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.BalancerChange;
+import dev.varve.sharding.protocol.ShardCodec;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.replication.node.ShardParts;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,6 +35,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.keys.RangeEntries;
 import dev.varve.service.keys.RangeReader;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;

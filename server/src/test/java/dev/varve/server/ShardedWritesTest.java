@@ -1,6 +1,5 @@
 package dev.varve.server;
 
-import dev.varve.replication.node.ShardParts;
 import static dev.varve.server.RawClient.head;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -10,6 +9,7 @@ import dev.varve.protocol.EventList;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.Entry;
 import dev.varve.storage.Store;
 import java.io.IOException;

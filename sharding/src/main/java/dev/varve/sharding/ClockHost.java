@@ -1,10 +1,10 @@
 package dev.varve.sharding;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -1,6 +1,5 @@
 package dev.varve.sharding;
 
-import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.CheckedScan;
@@ -10,12 +9,13 @@ import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.messages.ShardCodec;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.catalogue.KnownGaps;
+import dev.varve.sharding.protocol.ShardCodec;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.List;

@@ -1,6 +1,5 @@
 package dev.varve.sharding;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.operations.ValueLimits;
@@ -15,10 +14,11 @@ import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.MovedCommand;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.catalogue.KnownGaps;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;

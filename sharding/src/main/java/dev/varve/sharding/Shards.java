@@ -1,10 +1,9 @@
 package dev.varve.sharding;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.MapKeeper;
@@ -12,6 +11,7 @@ import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobListener;
 import dev.varve.sharding.jobs.LoadMeter;
 import dev.varve.sharding.jobs.NewShards;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;

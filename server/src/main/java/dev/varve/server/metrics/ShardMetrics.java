@@ -1,6 +1,5 @@
 package dev.varve.server.metrics;
 
-import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Merge;
@@ -8,15 +7,16 @@ import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.protocol.TopLoad;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.replicas.ReplicaReport;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.engine.NodeResources;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;

@@ -1,7 +1,5 @@
 package dev.varve.service.backup;
 
-import dev.varve.replication.node.ShardParts;
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.ShardRequest;
@@ -11,9 +9,9 @@ import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.RepositoryReport;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -26,6 +24,8 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.jobs.ArchiverLevels;
 import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import dev.varve.sharding.jobs.Archivers;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.util.List;

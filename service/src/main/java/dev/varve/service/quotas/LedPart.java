@@ -1,6 +1,5 @@
 package dev.varve.service.quotas;
 
-import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
@@ -12,6 +11,7 @@ import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import java.util.List;

@@ -1,6 +1,5 @@
 package dev.varve.service.routing;
 
-import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
@@ -9,6 +8,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.service.SpanningKeys;
 import dev.varve.service.routing.ShardSnapshot.Local;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;

@@ -1,14 +1,13 @@
 package dev.varve.service.routing;
 
-import dev.varve.replication.node.NodeHost;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Leases;
 import dev.varve.service.AccessControl;
@@ -18,6 +17,7 @@ import dev.varve.service.Reading;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.counts.KeyCount;
+import dev.varve.sharding.replicas.ShardHost;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 

@@ -1,6 +1,5 @@
 package dev.varve.service.routing;
 
-import dev.varve.replication.node.ShardParts;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.operations.Operation;
@@ -19,6 +18,7 @@ import dev.varve.service.ReadTerms;
 import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SpanningKeys;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.Arrays;

@@ -1,6 +1,5 @@
 package dev.varve.service.routing;
 
-import dev.varve.replication.node.ShardParts;
 import static java.util.Objects.requireNonNull;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -14,7 +13,6 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
@@ -31,6 +29,8 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.keys.KeyCounter;
 import dev.varve.service.keys.RootRange;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Ticker;

@@ -1,12 +1,10 @@
 package dev.varve.service.shardfeeds;
 
-import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.service.Caller;
@@ -23,6 +21,8 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;

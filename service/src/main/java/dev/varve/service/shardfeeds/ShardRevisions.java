@@ -1,6 +1,5 @@
 package dev.varve.service.shardfeeds;
 
-import dev.varve.replication.node.ShardParts;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
@@ -17,6 +16,7 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.feeds.RangeLogs.Confirmed;
+import dev.varve.sharding.replicas.ShardParts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

@@ -1,6 +1,5 @@
 package dev.varve.service.waits;
 
-import dev.varve.replication.node.ShardParts;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.operations.KeyType;
@@ -15,7 +14,6 @@ import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
@@ -26,6 +24,8 @@ import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.shardfeeds.FeedRpc;
 import dev.varve.service.shardfeeds.Refusal;
 import dev.varve.service.shardfeeds.ShardLogs;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,17 +1,17 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ReplicaCopy;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.jobs.RequestCheck;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.Map;

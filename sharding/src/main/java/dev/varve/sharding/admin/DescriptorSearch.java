@@ -1,13 +1,11 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.replication.node.ShardParts;
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
@@ -15,6 +13,8 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.KnownShards;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Epochs;

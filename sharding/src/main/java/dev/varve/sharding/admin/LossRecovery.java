@@ -1,15 +1,12 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.LostShards.Archive;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ReplicaCopy;
-import dev.varve.replication.node.ShardHost;
-import dev.varve.replication.node.Survivor;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
@@ -26,6 +23,9 @@ import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.sharding.jobs.SalvageCheck;
 import dev.varve.sharding.jobs.Successors;
 import dev.varve.sharding.jobs.Survey;
+import dev.varve.sharding.replicas.LostShards.Archive;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.Survivor;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.ArrayList;

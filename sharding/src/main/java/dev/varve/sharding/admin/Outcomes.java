@@ -1,16 +1,13 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
-import dev.varve.replication.node.Decision;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.replication.node.Survivor;
 import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
@@ -19,6 +16,9 @@ import dev.varve.sharding.admin.Recovery.Question;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.RecoveryCheck;
+import dev.varve.sharding.replicas.Decision;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.Survivor;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.io.IOException;

@@ -1,13 +1,11 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.LostShards.Rebirth;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
@@ -17,6 +15,8 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.replicas.LostShards.Rebirth;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 

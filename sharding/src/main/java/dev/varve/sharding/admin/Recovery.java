@@ -1,6 +1,5 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Sender;
 import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.shards.Descriptor;
@@ -8,10 +7,8 @@ import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.Decision;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ReplicaCopy;
-import dev.varve.replication.node.ShardHost;
-import dev.varve.replication.node.Survivor;
 import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
@@ -32,6 +29,9 @@ import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.sharding.jobs.Salvage;
 import dev.varve.sharding.jobs.SalvageCheck;
 import dev.varve.sharding.jobs.Survey;
+import dev.varve.sharding.replicas.Decision;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.Survivor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;

@@ -1,14 +1,14 @@
 package dev.varve.sharding.catalogue;
 
-import dev.varve.replication.node.ShardParts;
-import dev.varve.replication.node.NodeHost;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.RestoredRow;
-import dev.varve.replication.group.ShardPlaces;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
+import dev.varve.sharding.replicas.ShardPlaces;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.SystemChanges;

@@ -2,8 +2,8 @@ package dev.varve.sharding.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -2,11 +2,11 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.ClusterPicture.Capacity;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ReplicaReport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;

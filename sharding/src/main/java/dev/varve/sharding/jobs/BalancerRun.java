@@ -1,7 +1,6 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
@@ -12,6 +11,7 @@ import dev.varve.sharding.balance.Trends;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;

@@ -1,9 +1,9 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;
+import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,7 +2,7 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
-import dev.varve.replication.node.Survivor;
+import dev.varve.sharding.replicas.Survivor;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.Arrays;

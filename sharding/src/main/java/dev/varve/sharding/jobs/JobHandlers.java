@@ -1,14 +1,14 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.Environment;

@@ -2,10 +2,10 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
+import dev.varve.sharding.replicas.ReplicaReport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;

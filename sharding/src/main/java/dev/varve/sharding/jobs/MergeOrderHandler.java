@@ -1,11 +1,11 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.MergeOrders;
 import dev.varve.commands.shards.MergeStatus;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.List;

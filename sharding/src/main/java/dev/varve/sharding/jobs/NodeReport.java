@@ -5,7 +5,7 @@ import dev.varve.commands.shards.Intake;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ReplicaReport;
+import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.storage.format.Epochs;
 import java.util.HashMap;
 import java.util.List;

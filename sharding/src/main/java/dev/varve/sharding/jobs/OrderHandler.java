@@ -1,16 +1,16 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardParts;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ReplicaReport;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.replicas.ReplicaReport;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.IoErrors;

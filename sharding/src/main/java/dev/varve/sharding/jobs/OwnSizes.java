@@ -2,9 +2,9 @@ package dev.varve.sharding.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.KeySample;
 import dev.varve.storage.engine.StateMachine;

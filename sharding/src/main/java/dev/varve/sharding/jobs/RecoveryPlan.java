@@ -1,6 +1,6 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.Survivor;
+import dev.varve.sharding.replicas.Survivor;
 import java.util.List;
 
 /**

@@ -1,9 +1,9 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.LostShards;
-import dev.varve.replication.node.Survivor;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.replicas.LostShards;
+import dev.varve.sharding.replicas.Survivor;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,12 +1,11 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.NodeHost;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.GrowingPause;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
@@ -15,6 +14,7 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;

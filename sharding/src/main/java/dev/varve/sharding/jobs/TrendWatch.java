@@ -1,9 +1,8 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.sharding.balance.ClusterPicture;
@@ -11,6 +10,7 @@ import dev.varve.sharding.balance.LoadReport;
 import dev.varve.sharding.balance.Observer;
 import dev.varve.sharding.balance.Trends;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,9 +2,9 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ReplicaReport;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -8,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.testkit.CallKind;

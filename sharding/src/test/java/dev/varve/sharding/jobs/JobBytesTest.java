@@ -1,6 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.users.ShardUsers;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static java.util.Objects.requireNonNull;
 
@@ -13,6 +12,7 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.sharding.balance.LoadReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.sharding.replicas.ShardUsers;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.testkit.GoldenFile;

@@ -10,11 +10,11 @@ import static dev.varve.sharding.jobs.Scene.orders;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ReplicaReport.State;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.sharding.replicas.ReplicaReport.State;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;

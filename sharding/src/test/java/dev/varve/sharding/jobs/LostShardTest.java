@@ -1,7 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardHost;
-import dev.varve.replication.node.ShardParts;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
@@ -16,6 +14,8 @@ import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.Slice;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;

@@ -1,7 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardParts;
-import dev.varve.replication.node.NodeHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
@@ -21,7 +19,7 @@ import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
-import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.sharding.Shards;
@@ -30,6 +28,8 @@ import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.Order.Merge.Verb;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.time.Duration;

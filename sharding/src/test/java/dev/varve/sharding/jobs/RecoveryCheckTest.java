@@ -8,11 +8,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.failures.FailureReason;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ReplicaReport;
-import dev.varve.replication.node.Survivor;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.sharding.replicas.ReplicaReport;
+import dev.varve.sharding.replicas.Survivor;
 import dev.varve.storage.format.Epochs;
 import java.util.ArrayList;
 import java.util.HashMap;

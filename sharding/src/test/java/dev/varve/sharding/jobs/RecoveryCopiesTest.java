@@ -1,6 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.NodeHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -8,11 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ReplicaCopy;
-import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.files.SavedCopy;
 import dev.varve.storage.format.FileName;

@@ -1,7 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardHost;
-import dev.varve.replication.node.ShardParts;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -12,11 +10,13 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Intake;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.replication.node.Survivor;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.ShardParts;
+import dev.varve.sharding.replicas.Survivor;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.Epochs;
 import dev.varve.testkit.Seeds;

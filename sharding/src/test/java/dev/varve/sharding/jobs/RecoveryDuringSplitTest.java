@@ -1,16 +1,16 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Write;
-import dev.varve.replication.node.Survivor;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.replicas.Survivor;
 import dev.varve.testkit.Seeds;
 import java.io.IOException;
 import java.util.List;

@@ -1,6 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
@@ -19,6 +18,7 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.testkit.Seeds;
 import dev.varve.testkit.SimulatedFileSystem;

@@ -1,6 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardParts;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -10,6 +9,7 @@ import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
 import java.io.IOException;

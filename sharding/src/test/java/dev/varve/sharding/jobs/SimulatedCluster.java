@@ -1,6 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardHost;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -23,6 +22,7 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.ClusterLevel;

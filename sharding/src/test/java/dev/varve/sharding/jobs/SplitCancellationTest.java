@@ -1,6 +1,5 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.replication.node.ShardHost;
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.FIRST;
 import static dev.varve.sharding.jobs.Scene.THREE;
@@ -24,6 +23,7 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.sharding.replicas.ShardHost;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;

@@ -8,9 +8,9 @@ import static dev.varve.sharding.jobs.Scene.orders;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.replication.node.ReplicaReport.State;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ReplicaReport.State;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;

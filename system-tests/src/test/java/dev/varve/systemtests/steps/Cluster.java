@@ -2,11 +2,11 @@ package dev.varve.systemtests.steps;
 
 import dev.varve.protocol.ShardStatus;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.systemtests.steps.Machine.Answer;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;

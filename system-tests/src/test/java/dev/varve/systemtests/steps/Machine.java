@@ -3,13 +3,13 @@ package dev.varve.systemtests.steps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.cli.CommandRun;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ClusterSettings.Address;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;

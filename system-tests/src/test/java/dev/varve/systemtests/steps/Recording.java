@@ -1,6 +1,6 @@
 package dev.varve.systemtests.steps;
 
-import dev.varve.replication.node.ReplicaReport;
+import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.storage.log.Log;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;

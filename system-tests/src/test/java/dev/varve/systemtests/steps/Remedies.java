@@ -2,7 +2,7 @@ package dev.varve.systemtests.steps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.replication.node.ReplicaReport;
+import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.systemtests.steps.Machine.Answer;
 import java.time.Duration;
 import java.util.List;

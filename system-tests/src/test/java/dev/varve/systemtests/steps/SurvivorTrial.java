@@ -1,6 +1,5 @@
 package dev.varve.systemtests.steps;
 
-import dev.varve.replication.node.ShardParts;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.backup.progress.ProgressListener;
@@ -8,8 +7,9 @@ import dev.varve.backup.restore.DeadlinePolicy;
 import dev.varve.backup.restore.RestoredKey;
 import dev.varve.backup.restore.RestoredKeys;
 import dev.varve.cli.CommandRun;
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.replicas.ReplicaReport;
+import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.Epochs;
 import dev.varve.systemtests.steps.Machine.Answer;
 import dev.varve.testkit.SimulatedFileSystem;

@@ -1,0 +1,40 @@
+package dev.varve.sharding.replicas;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.PageReply.Needs;
+import dev.varve.commands.shards.PageReply.Page;
+import dev.varve.commands.shards.Slice;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.Frames;
+import org.junit.jupiter.api.Test;
+
+class MergePagesTest {
+
+    @Test
+    void anAnswerHasTheBytesOfItsPage() {
+        FrameEncoder frames = new FrameEncoder(0).put(true, Frames.USER, new byte[] {1}, new byte[300_000], 5, 0, 3);
+        Page page = new Page(Slice.of(frames, false), Intake.Position.START, true, 7, new Needs(9, 5, 4));
+        Codec<Page> codec = MergePages.PAGE.answer();
+
+        byte[] bytes = codec.encoder().apply(page);
+
+        assertThat(bytes).isEqualTo(Codec.BYTES.orFailure().encoder().apply(page.encode()));
+        Page read = codec.decoder().apply(bytes);
+        assertThat(read.encode()).isEqualTo(page.encode());
+        assertThat(read.changes().addTo(new FrameEncoder(0)).payload()).isEqualTo(frames.payload());
+    }
+
+    @Test
+    void aWriteIsNotCopiedForTheFramesBehindALargeValue() {
+        FrameEncoder frames = new FrameEncoder(0).put(true, Frames.USER, new byte[] {1}, new byte[300_000], 0, 0);
+        FrameEncoder write = Slice.of(frames, false).addTo(new FrameEncoder(0));
+        byte[] array = write.payload().array();
+
+        write.put(false, Frames.SYSTEM, new byte[] {2}, new byte[100], 0, 0);
+
+        assertThat(write.payload().array()).isSameAs(array);
+    }
+}
