@@ -3,8 +3,6 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.ShardReply;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.BackupHold;
@@ -22,6 +20,8 @@ import dev.varve.protocol.SlowRequests;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.sharding.protocol.ShardReply;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.storage.Store;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RevisionFrame;

@@ -2,11 +2,11 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.ShardView;
 import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.server.RawClient.Answer;
+import dev.varve.sharding.protocol.ShardView;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.log.Log;

@@ -3,13 +3,13 @@ package dev.varve.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.LockMemory;
-import dev.varve.commands.shards.LockSet;
-import dev.varve.commands.shards.ReadLocks;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.sharding.protocol.LockMemory;
+import dev.varve.sharding.protocol.LockSet;
+import dev.varve.sharding.protocol.ReadLocks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;

@@ -1,19 +1,19 @@
 package dev.varve.sharding;
 
-import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.CheckedScan;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.ShardCalls;
-import dev.varve.commands.shards.ShardReply;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.catalogue.KnownGaps;
+import dev.varve.sharding.leader.ShardLeader;
+import dev.varve.sharding.protocol.CheckedScan;
+import dev.varve.sharding.protocol.ShardCalls;
 import dev.varve.sharding.protocol.ShardCodec;
+import dev.varve.sharding.protocol.ShardReply;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;

@@ -2,10 +2,10 @@ package dev.varve.sharding;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
-import dev.varve.commands.shards.Outage;
 import dev.varve.replication.group.Forwarding;
 import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.protocol.Outage;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import java.util.function.Consumer;

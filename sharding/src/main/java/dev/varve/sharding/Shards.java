@@ -1,7 +1,6 @@
 package dev.varve.sharding;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.sharding.admin.ShardAdmin;
@@ -11,6 +10,7 @@ import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobListener;
 import dev.varve.sharding.jobs.LoadMeter;
 import dev.varve.sharding.jobs.NewShards;
+import dev.varve.sharding.protocol.ShardCalls;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.Executor;

@@ -4,7 +4,6 @@ import static dev.varve.protocol.Finding.Severity.ERROR;
 import static dev.varve.protocol.Finding.Severity.NOTE;
 import static dev.varve.protocol.Finding.Severity.WARNING;
 
-import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
@@ -14,6 +13,7 @@ import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.TopLoad;
 import dev.varve.server.checks.Words;
+import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
 import java.time.Instant;

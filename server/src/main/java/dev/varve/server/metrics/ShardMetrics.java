@@ -1,9 +1,7 @@
 package dev.varve.server.metrics;
 
-import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.protocol.TopLoad;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.messages.MessageIds;
@@ -14,6 +12,8 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.leader.ShardLeader;
+import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;

@@ -2,7 +2,6 @@ package dev.varve.server.findings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.PreparedKeys.Waiting;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
@@ -12,6 +11,7 @@ import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
+import dev.varve.sharding.protocol.PreparedKeys.Waiting;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

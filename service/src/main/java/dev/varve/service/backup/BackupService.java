@@ -1,8 +1,6 @@
 package dev.varve.service.backup;
 
 import dev.varve.commands.Consistency;
-import dev.varve.commands.ShardLeader;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.protocol.ArchiverVersion;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupOverview;
@@ -24,6 +22,8 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.jobs.ArchiverLevels;
 import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import dev.varve.sharding.jobs.Archivers;
+import dev.varve.sharding.leader.ShardLeader;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.ClusterLevel;

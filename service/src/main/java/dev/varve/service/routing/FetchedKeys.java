@@ -2,10 +2,10 @@ package dev.varve.service.routing;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.operations.Operation;
-import dev.varve.commands.shards.LockMemory;
-import dev.varve.commands.shards.RemoteKeys;
-import dev.varve.commands.shards.TwoRounds;
-import dev.varve.commands.shards.TwoRounds.Wanted;
+import dev.varve.sharding.protocol.LockMemory;
+import dev.varve.sharding.protocol.RemoteKeys;
+import dev.varve.sharding.protocol.TwoRounds;
+import dev.varve.sharding.protocol.TwoRounds.Wanted;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;

@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.RangeSet;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.RemoteKeys;
-import dev.varve.commands.shards.ShardReply;
+import dev.varve.sharding.protocol.RemoteKeys;
+import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;

@@ -1,8 +1,5 @@
 package dev.varve.service.routing;
 
-import dev.varve.commands.shards.TwoRounds.Mark;
-import dev.varve.commands.shards.TwoRounds.Shown;
-import dev.varve.commands.shards.TwoRounds.Wanted;
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.service.Caller;
@@ -11,6 +8,9 @@ import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;
 import dev.varve.service.keys.SpaceQuery;
 import dev.varve.service.routing.ShardSnapshot.Use;
+import dev.varve.sharding.protocol.TwoRounds.Mark;
+import dev.varve.sharding.protocol.TwoRounds.Shown;
+import dev.varve.sharding.protocol.TwoRounds.Wanted;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;

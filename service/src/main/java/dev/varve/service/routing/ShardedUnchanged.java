@@ -3,12 +3,12 @@ package dev.varve.service.routing;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.Condition.Unchanged;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.keys.UnchangedKeys;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.Arrays;

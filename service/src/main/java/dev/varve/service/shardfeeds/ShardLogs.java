@@ -1,7 +1,6 @@
 package dev.varve.service.shardfeeds;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.Replica;
@@ -21,6 +20,7 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.protocol.Outage;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;

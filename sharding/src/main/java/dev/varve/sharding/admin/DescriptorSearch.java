@@ -1,7 +1,6 @@
 package dev.varve.sharding.admin;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -13,6 +12,7 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.KnownShards;
+import dev.varve.sharding.protocol.ShardView;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;

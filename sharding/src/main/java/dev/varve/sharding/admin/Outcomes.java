@@ -1,9 +1,6 @@
 package dev.varve.sharding.admin;
 
 import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.ShardCalls;
-import dev.varve.commands.shards.ShardReply;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.NodeHost;
@@ -16,6 +13,9 @@ import dev.varve.sharding.admin.Recovery.Question;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.RecoveryCheck;
+import dev.varve.sharding.protocol.ShardCalls;
+import dev.varve.sharding.protocol.ShardReply;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.Decision;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.Survivor;

@@ -2,8 +2,6 @@ package dev.varve.sharding.admin;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.ShardCalls;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.rpc.Peers;
@@ -18,6 +16,8 @@ import dev.varve.sharding.jobs.RecoveryPlan;
 import dev.varve.sharding.jobs.Request.Wish;
 import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.sharding.jobs.ShardList;
+import dev.varve.sharding.protocol.ShardCalls;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.catalogue;
 
-import dev.varve.commands.shards.Outage;
+import dev.varve.sharding.protocol.Outage;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.List;

@@ -1,10 +1,10 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergeOrders;
-import dev.varve.commands.shards.MergeStatus;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.protocol.MergeOrders;
+import dev.varve.sharding.protocol.MergeStatus;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;

@@ -2,12 +2,12 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
-import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.leader.ShardLeader;
 import dev.varve.sharding.replicas.ReplicaReport;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;

@@ -2,10 +2,6 @@ package dev.varve.sharding.protocol;
 
 import dev.varve.commands.operations.UnchangedSince;
 import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.CheckedScan;
-import dev.varve.commands.shards.LockId;
-import dev.varve.commands.shards.ShardReply;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;

@@ -1,9 +1,5 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.SourcePages;
-import dev.varve.commands.shards.MergeHost;
-import dev.varve.commands.shards.PageReply;
-import dev.varve.commands.shards.PageRequest;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
@@ -12,6 +8,10 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transfer.ByteRate;
 import dev.varve.replication.transport.Timers;
+import dev.varve.sharding.leader.SourcePages;
+import dev.varve.sharding.protocol.MergeHost;
+import dev.varve.sharding.protocol.PageReply;
+import dev.varve.sharding.protocol.PageRequest;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.IoErrors;

@@ -1,7 +1,6 @@
 package dev.varve.sharding.replicas;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.levels.ValueLimitRaising;
@@ -21,6 +20,7 @@ import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Timers;
+import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;

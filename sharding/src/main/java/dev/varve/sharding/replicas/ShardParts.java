@@ -1,14 +1,14 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.LockBudgets;
-import dev.varve.commands.ShardLeader;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.ShardCalls;
-import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.node.HostedGroups;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.leader.LockBudgets;
+import dev.varve.sharding.leader.ShardLeader;
+import dev.varve.sharding.protocol.ShardCalls;
+import dev.varve.sharding.protocol.ShardView;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

@@ -1,8 +1,8 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.protocol.ShardCalls;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;

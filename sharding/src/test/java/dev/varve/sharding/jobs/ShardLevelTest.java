@@ -5,10 +5,10 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.ShardReply;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.protocol.ShardReply;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;

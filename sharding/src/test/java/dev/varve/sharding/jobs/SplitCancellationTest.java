@@ -10,8 +10,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.ShardReply;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
@@ -23,6 +21,8 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.sharding.protocol.ShardReply;
+import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.ShardHost;
 import java.time.Duration;
 import java.util.List;

@@ -6,13 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.Trim;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.MergePlan;
+import dev.varve.commands.shards.Trim;
 import dev.varve.sharding.replicas.LostShards.Rebirth;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

@@ -3,10 +3,10 @@ package dev.varve.sharding.replicas;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.PageReply.Needs;
-import dev.varve.commands.shards.PageReply.Page;
 import dev.varve.commands.shards.Slice;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.sharding.protocol.PageReply.Needs;
+import dev.varve.sharding.protocol.PageReply.Page;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
 import org.junit.jupiter.api.Test;

@@ -1,0 +1,79 @@
+package dev.varve.sharding.protocol;
+
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.RowReader;
+import dev.varve.commands.shards.RowWriter;
+import dev.varve.commands.shards.Slice;
+import java.nio.ByteBuffer;
+
+/** The answer to a {@link PageRequest}: {@code docs/formats/raft-messages.md}. Immutable. */
+public sealed interface PageReply {
+
+    /**
+     * Changes that bring the copy to a further position.
+     *
+     * @param changes range deletes, and then at most one change of each key. Puts have their origins
+     * @param isCurrent whether the copy then equals the replica that has answered
+     * @param scannedBytes the size of the entries that the scan has passed
+     */
+    record Page(Slice changes, Intake.Position next, boolean isCurrent, long scannedBytes, Needs needs)
+            implements PageReply {
+
+        /** Returns the bytes for a message. */
+        public byte[] encode() {
+            byte[] head = head();
+            return ByteBuffer.allocate(head.length + changes.frames().length)
+                    .put(head)
+                    .put(changes.frames())
+                    .array();
+        }
+
+        /** Returns the bytes that precede the frames of the changes. */
+        public byte[] head() {
+            RowWriter out = next.write(new RowWriter()).u8(isCurrent ? 1 : 0).i64(scannedBytes);
+            out.i32(needs.level).i64(needs.expiryMicros).i64(needs.usersRevision);
+            return out.i32(changes.frames().length).finish();
+        }
+
+        /**
+         * Decodes a page.
+         *
+         * @throws dev.varve.storage.StoreException of kind {@code CORRUPTION} if the bytes are no page
+         */
+        public static Page decode(byte[] bytes) {
+            return decode(ByteBuffer.wrap(bytes));
+        }
+
+        /** Like the other method, for a slice of a message. */
+        public static Page decode(ByteBuffer bytes) {
+            return RowReader.decode("the page of a merge", bytes, Page::read);
+        }
+
+        private static Page read(RowReader in) {
+            Intake.Position next = Intake.Position.read(in);
+            boolean isCurrent = in.u8() != 0;
+            long scannedBytes = in.i64();
+            Needs needs = new Needs(in.i32(), in.i64(), in.i64());
+            byte[] frames = in.bytes();
+            Slice.forEach(ByteBuffer.wrap(frames), _ -> {}); // Verifies the checksums.
+            return new Page(new Slice(frames, false), next, isCurrent, scannedBytes, needs);
+        }
+    }
+
+    /**
+     * What the source has reached, and the merged shard must not lack.
+     *
+     * @param expiryMicros the time up to which deadlines have passed
+     * @param usersRevision the revision of the root in the row of users
+     */
+    record Needs(int level, long expiryMicros, long usersRevision) {}
+
+    /** The log no longer has the position. */
+    record Compacted() implements PageReply {}
+
+    /** The source has a later descriptor or epoch than the plan. */
+    record Changed() implements PageReply {}
+
+    /** No replica could answer now. */
+    record Unavailable(String reason) implements PageReply {}
+}
