@@ -100,6 +100,8 @@
     <tink.version>1.24.0</tink.version>
     <uplot.version>1.6.30</uplot.version>
     <zstd.version>1.6.0-3</zstd.version>
+    <!-- A module whose test fixtures another one uses sets this to false. -->
+    <varve.fixtures.skip>true</varve.fixtures.skip>
   </properties>
 
   <dependencyManagement>
@@ -545,6 +547,22 @@
               </manifest>
             </archive>
           </configuration>
+          <executions>
+            <execution>
+              <!-- For the tests of a feature. A build without tests must resolve this jar too, so it may be empty. -->
+              <id>fixtures</id>
+              <goals>
+                <goal>test-jar</goal>
+              </goals>
+              <configuration>
+                <skip>${varve.fixtures.skip}</skip>
+                <skipIfEmpty>false</skipIfEmpty>
+                <includes>
+                  <include>dev/varve/**</include>
+                </includes>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>

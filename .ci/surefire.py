@@ -19,11 +19,12 @@ class Report:
 
 
 def command(batch: list[Suite]) -> list[str]:
-    """Returns the command for suites with equal options. The first goal only finds the jars.
+    """Returns the command for suites with equal options. The first goals only find the jars.
 
     Maven goes on after a failed test, so that each suite gets its own verdict from the reports."""
     tests = {name: module for suite in batch for name, module in suite.tests.items()}
     return ["mvn", "org.apache.maven.plugins:maven-jar-plugin:jar",
+            "org.apache.maven.plugins:maven-jar-plugin:test-jar@fixtures",
             "org.apache.maven.plugins:maven-surefire-plugin:test", "-Dsurefire.failIfNoSpecifiedTests=false",
             "-Dmaven.test.failure.ignore=true", "-T1", "-Pproofs", "-pl", ",".join(sorted(set(tests.values()))), "-am",
             "-Dgroups=proof" if batch[0].proofs else "-DexcludedGroups=proof",

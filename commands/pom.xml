@@ -14,6 +14,7 @@
 
   <properties>
     <varve.test.compiler></varve.test.compiler> <!-- The usual one. -->
+    <varve.fixtures.skip>false</varve.fixtures.skip>
   </properties>
 
   <dependencies>

@@ -12,6 +12,10 @@
   <name>Varve: Replication</name>
   <description>Storage on Raft.</description>
 
+  <properties>
+    <varve.fixtures.skip>false</varve.fixtures.skip>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.varve</groupId>

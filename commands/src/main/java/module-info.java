@@ -8,8 +8,8 @@ module dev.varve.commands {
 
     exports dev.varve.commands;
     exports dev.varve.commands.collections;
+    exports dev.varve.commands.copy;
     exports dev.varve.commands.events;
-    exports dev.varve.commands.functions;
     exports dev.varve.commands.failures to
             dev.varve.cli,
             dev.varve.redis,
@@ -17,6 +17,7 @@ module dev.varve.commands {
             dev.varve.server,
             dev.varve.service,
             dev.varve.sharding;
+    exports dev.varve.commands.functions;
     exports dev.varve.commands.operations;
     exports dev.varve.commands.quotas;
     exports dev.varve.commands.shards;

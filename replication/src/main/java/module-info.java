@@ -19,14 +19,17 @@ module dev.varve.replication {
     requires static transitive org.jspecify;
 
     exports dev.varve.replication.group;
+    exports dev.varve.replication.levels;
     exports dev.varve.replication.members;
     exports dev.varve.replication.messages;
     exports dev.varve.replication.node;
+    exports dev.varve.replication.raft;
     exports dev.varve.replication.reconfiguration;
     exports dev.varve.replication.repair;
     exports dev.varve.replication.rpc;
     exports dev.varve.replication.scans;
     exports dev.varve.replication.tls;
+    exports dev.varve.replication.transfer;
     exports dev.varve.replication.transport;
     exports dev.varve.replication.users;
 }

@@ -12,4 +12,7 @@ module dev.varve.sharding {
     exports dev.varve.sharding.balance;
     exports dev.varve.sharding.catalogue;
     exports dev.varve.sharding.jobs;
+    exports dev.varve.sharding.leader;
+    exports dev.varve.sharding.protocol;
+    exports dev.varve.sharding.replicas;
 }

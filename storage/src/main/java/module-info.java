@@ -72,6 +72,7 @@ module dev.varve.storage {
             dev.varve.cli,
             dev.varve.replication,
             dev.varve.service,
+            dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.files to
             dev.varve.backup,
@@ -81,6 +82,7 @@ module dev.varve.storage {
             dev.varve.replication,
             dev.varve.server,
             dev.varve.service,
+            dev.varve.sharding,
             dev.varve.testkit;
     exports dev.varve.storage.versions to
             dev.varve.backup,

@@ -111,7 +111,7 @@ final class Rules {
             "sharding.LeaderCalls", // locks and two-phase commit
             "sharding.ShardLeaders", // the leaders for both
             "replication.members.PeerStatusTable", // statuses
-            "replication.members.ShardStatuses",
+            "sharding.replicas.ShardStatuses",
             "replication.members.ClusterDiscovery", // joining
             "replication.members.JoinAdmission",
             "replication.members.JoinRequester",

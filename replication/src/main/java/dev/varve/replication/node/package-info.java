@@ -14,7 +14,9 @@
  * <p>{@link dev.varve.replication.node.ClusterNode} lasts as long as the process, and owns the port for other nodes.
  * A {@link dev.varve.replication.node.ReplicatedStore} is a store with its Raft group, and its
  * {@link dev.varve.replication.node.ReplicaLoop} replaces it when a checkpoint arrives. That of the root also has the
- * {@link dev.varve.replication.node.ClusterMembers}. {@code ShardHost} runs those of shards.
+ * {@link dev.varve.replication.node.ClusterMembers}.
+ * {@link dev.varve.replication.node.NodeHost} has the calls between nodes, and shards plug into it as
+ * {@link dev.varve.replication.node.HostedGroups}.
  * {@link dev.varve.replication.node.StandaloneStore} is a store without a cluster.
  *
  * <p>Threads: nothing here blocks, except the start of a node and {@link dev.varve.replication.node.ServedStore#close}.

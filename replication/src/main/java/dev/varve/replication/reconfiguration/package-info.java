@@ -8,8 +8,6 @@
  *   <li>{@link dev.varve.replication.reconfiguration.Membership} takes such a request to the leader, on a task. The
  *       leader first notes it in the {@link dev.varve.replication.members.MemberRegister}, so that a later leader can
  *       complete the change.
- *   <li>{@code VoterChange} changes the voters of a shard, when a job moves a
- *       replica.
  * </ol>
  *
  * <p>An added node becomes a member only when it asks to join; the package {@code members} has that part.

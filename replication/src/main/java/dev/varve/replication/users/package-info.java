@@ -9,9 +9,6 @@
  *       {@link dev.varve.replication.users.ClusterUsers} in a cluster. The latter takes a change on any node, and asks
  *       the leader.
  *   <li>{@link dev.varve.replication.users.UserWriter} decides the changes on the leader, one after another.
- *   <li>{@code UserSpread} asks each shard to note a change.
- *       {@code ShardUsers} writes that row, and holds the shard back until the
- *       {@code RootUsers} of its node have the change.
  *   <li>{@link dev.varve.replication.users.SecretQuestions} asks all members when a secret was last used.
  * </ol>
  */

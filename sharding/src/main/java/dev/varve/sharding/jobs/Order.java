@@ -68,10 +68,10 @@ public sealed interface Order {
     /** Asks a node to make this member the only voter of a higher epoch, under a new id. The root takes it too. */
     record Recover(String node, int shard, int epoch, String member, String newMember) implements Order {}
 
-    /** An order for the leader of a merge's target. The answer has a {@link dev.varve.commands.shards.MergeStatus}. */
+    /** An order for the leader of a merge's target. The answer has a {@code MergeStatus}. */
     record Merge(String node, int shard, Verb verb, MergePlan plan) implements Order {
 
-        /** The methods of {@link dev.varve.commands.shards.MergeOrders}. Messages have these names. */
+        /** The methods of {@link dev.varve.sharding.protocol.MergeOrders}. Messages have these names. */
         public enum Verb {
             OPEN,
             COMMIT,
