@@ -12,7 +12,7 @@ import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.Durability;
@@ -317,13 +317,13 @@ class QuotaTest {
     void storedMistakesAreFoundAndCanBeRemoved() {
         byte[] cut = "@redis-db/1".getBytes(UTF_8);
         client.set("cache:*", MIB, "evict");
-        store(new UserChange.OfQuota(new QuotaChange(cut, MIB, WhenFull.EVICT)));
-        store(new UserChange.Put(
+        store(new SettingChange.OfQuota(new QuotaChange(cut, MIB, WhenFull.EVICT)));
+        store(new SettingChange.Put(
                 "app",
                 false,
                 List.of(new Right(Right.Kind.READ, cut)),
-                UserChange.Put.ABSENT,
-                UserChange.Guard.ANY_ADMIN));
+                SettingChange.Put.ABSENT,
+                SettingChange.Guard.ANY_ADMIN));
         client.await("cache:*", _ -> true);
         assertThat(client.http("GET /v1/admin/findings").text())
                 .contains("quota-lacks-slash", "Quota 2:", "right-lacks-slash", "User app:")
@@ -345,7 +345,7 @@ class QuotaTest {
     }
 
     /** Makes a change without the checks of the routes, as version 0.4.0 did. */
-    private void store(UserChange change) {
+    private void store(SettingChange change) {
         CompletableFuture<UserOutcome> outcome = new CompletableFuture<>();
         Sender admin = new Sender(User.ADMIN_SECRET, 0, 0);
         server.served().users().change(change, admin, WriteSequencer.NO_DEADLINE, outcome::complete);

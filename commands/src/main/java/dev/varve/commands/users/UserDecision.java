@@ -3,7 +3,7 @@ package dev.varve.commands.users;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.quotas.QuotaChange;
-import dev.varve.commands.users.UserChange.Guard;
+import dev.varve.commands.users.SettingChange.Guard;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -77,42 +77,42 @@ public record UserDecision(
      *
      * @param nowMicros the cluster time
      */
-    public static UserDecision of(UserChange change, UserTable table, long nowMicros) {
+    public static UserDecision of(SettingChange change, UserTable table, long nowMicros) {
         User present = table.get(change.name());
-        boolean isOfUser = !(change instanceof UserChange.OfLibraries
-                || change instanceof UserChange.OfEvents
-                || change instanceof UserChange.OfQuota);
+        boolean isOfUser = !(change instanceof SettingChange.OfLibraries
+                || change instanceof SettingChange.OfEvents
+                || change instanceof SettingChange.OfQuota);
         if (isOfUser && !User.isName(change.name())) {
             return refuse(
                     Refusal.INVALID, "the name of a user has 1 to 64 characters of a to z, 0 to 9, '.', '_' and '-'");
         }
         return switch (change) {
-            case UserChange.Put put -> put(put, present, table, nowMicros);
-            case UserChange.OfLibraries(LibraryChange libraries) -> {
+            case SettingChange.Put put -> put(put, present, table, nowMicros);
+            case SettingChange.OfLibraries(LibraryChange libraries) -> {
                 String refusal = libraries.refusal(table.libraries());
                 yield refusal == null
                         ? new UserDecision(null, "", List.of(), null, libraries::addTo)
                         : refuse(Refusal.INVALID, refusal);
             }
-            case UserChange.OfQuota(QuotaChange quota) -> {
+            case SettingChange.OfQuota(QuotaChange quota) -> {
                 String refusal = quota.refusal(table.quotas());
                 yield refusal == null
                         ? new UserDecision(null, "", List.of(), null, frames -> quota.addTo(frames, table.quotas()))
                         : refuse(Refusal.INVALID, refusal);
             }
-            case UserChange.OfEvents(EventSetting setting) ->
+            case SettingChange.OfEvents(EventSetting setting) ->
                 new UserDecision(null, "", List.of(), null, setting::addTo);
-            case UserChange.Found found -> found(found, table, nowMicros);
-            case UserChange.Remove _, UserChange.AddSecret _, UserChange.RemoveSecret _ ->
+            case SettingChange.Found found -> found(found, table, nowMicros);
+            case SettingChange.Remove _, SettingChange.AddSecret _, SettingChange.RemoveSecret _ ->
                 present == null
                         ? refuse(Refusal.NO_SUCH_USER, "there is no user '" + change.name() + "'")
                         : ofPresent(change, present, table, nowMicros);
         };
     }
 
-    private static UserDecision put(UserChange.Put put, @Nullable User present, UserTable table, long nowMicros) {
-        boolean holds = put.condition() == UserChange.Put.ALWAYS
-                || (put.condition() == UserChange.Put.ABSENT
+    private static UserDecision put(SettingChange.Put put, @Nullable User present, UserTable table, long nowMicros) {
+        boolean holds = put.condition() == SettingChange.Put.ALWAYS
+                || (put.condition() == SettingChange.Put.ABSENT
                         ? present == null
                         : present != null && present.revision() == put.condition());
         if (!holds) {
@@ -133,10 +133,10 @@ public record UserDecision(
         return locksOut(put.guard(), present, changed, table, nowMicros) ? lastAdmin() : write(changed);
     }
 
-    private static UserDecision ofPresent(UserChange change, User present, UserTable table, long nowMicros) {
+    private static UserDecision ofPresent(SettingChange change, User present, UserTable table, long nowMicros) {
         List<Secret> secrets = new ArrayList<>(present.secrets());
         switch (change) {
-            case UserChange.Remove remove -> {
+            case SettingChange.Remove remove -> {
                 if (present.isAnonymous()) {
                     return refuse(Refusal.INVALID, "'anonymous' cannot be removed; take its rights, or disable it");
                 }
@@ -144,7 +144,7 @@ public record UserDecision(
                         ? lastAdmin()
                         : new UserDecision(null, "", List.of(), present.name(), null);
             }
-            case UserChange.AddSecret add -> {
+            case SettingChange.AddSecret add -> {
                 if (present.isAnonymous()) {
                     return refuse(Refusal.INVALID, "'anonymous' has no secrets");
                 }
@@ -157,7 +157,7 @@ public record UserDecision(
                 long expires = add.lifetimeMicros() == 0 ? 0 : nowMicros + add.lifetimeMicros();
                 secrets.add(new Secret(add.id(), add.hash(), nowMicros, expires));
             }
-            case UserChange.RemoveSecret remove -> {
+            case SettingChange.RemoveSecret remove -> {
                 if (!secrets.removeIf(secret -> secret.id() == remove.id())) {
                     return refuse(Refusal.NO_SUCH_USER, "user '" + present.name() + "' has no secret with this id");
                 }
@@ -165,11 +165,11 @@ public record UserDecision(
                     return lastAdmin();
                 }
             }
-            case UserChange.Put _,
-                    UserChange.Found _,
-                    UserChange.OfLibraries _,
-                    UserChange.OfEvents _,
-                    UserChange.OfQuota _ -> throw new IllegalStateException("decided elsewhere");
+            case SettingChange.Put _,
+                    SettingChange.Found _,
+                    SettingChange.OfLibraries _,
+                    SettingChange.OfEvents _,
+                    SettingChange.OfQuota _ -> throw new IllegalStateException("decided elsewhere");
         }
         return write(withSecrets(present, secrets));
     }
@@ -178,7 +178,7 @@ public record UserDecision(
         return new User(user.name(), user.disabled(), user.rights(), secrets, 0);
     }
 
-    private static UserDecision found(UserChange.Found found, UserTable table, long nowMicros) {
+    private static UserDecision found(SettingChange.Found found, UserTable table, long nowMicros) {
         if (!table.isEmpty()) {
             return refuse(Refusal.CONDITION_FAILED, "there are users already");
         }

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.users.UserChange.Guard;
+import dev.varve.commands.users.SettingChange.Guard;
 import dev.varve.storage.KeyRange;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
@@ -43,7 +43,7 @@ class UserTableTest {
                 .noneMatch(Secret::isWellFormed);
     }
 
-    private static UserDecision.@Nullable Refusal refusal(UserChange change, User... users) {
+    private static UserDecision.@Nullable Refusal refusal(SettingChange change, User... users) {
         return UserDecision.of(change, new UserTable(1, List.of(users)), NOW).refusal();
     }
 
@@ -54,7 +54,7 @@ class UserTableTest {
         User closed = new User(User.ANONYMOUS, false, List.of(), List.of(), 1);
         User ann = new User("ann", false, List.of(Right.ALL), List.of(valid, expired), 1);
         List<Secret> others = List.of(stored(Secret.generate(random), 0));
-        UserChange removal = new UserChange.RemoveSecret("ann", valid.id(), Guard.ANY_ADMIN);
+        SettingChange removal = new SettingChange.RemoveSecret("ann", valid.id(), Guard.ANY_ADMIN);
 
         assertThat(refusal(removal, closed, ann)).isEqualTo(UserDecision.Refusal.LAST_ADMIN);
         assertThat(refusal(removal, closed, ann, new User("bob", true, List.of(Right.ALL), others, 1)))
@@ -62,9 +62,9 @@ class UserTableTest {
                 .isEqualTo(UserDecision.Refusal.LAST_ADMIN);
         assertThat(refusal(removal, closed, ann, new User("bob", false, List.of(Right.ALL), others, 1)))
                 .isNull();
-        assertThat(refusal(new UserChange.RemoveSecret("ann", expired.id(), Guard.ANY_ADMIN), closed, ann))
+        assertThat(refusal(new SettingChange.RemoveSecret("ann", expired.id(), Guard.ANY_ADMIN), closed, ann))
                 .isNull();
-        assertThat(refusal(new UserChange.RemoveSecret("ann", valid.id(), Guard.NONE), closed, ann))
+        assertThat(refusal(new SettingChange.RemoveSecret("ann", valid.id(), Guard.NONE), closed, ann))
                 .isNull();
     }
 
@@ -73,10 +73,10 @@ class UserTableTest {
         Secret secret = stored(Secret.generate(random), 0);
         User ann = new User("ann", false, List.of(Right.ALL), List.of(secret), 1);
         for (Guard guard : List.of(Guard.ANY_ADMIN, Guard.ADMIN_WITH_SECRET)) {
-            for (UserChange change : List.of(
-                    new UserChange.RemoveSecret("ann", secret.id(), guard),
-                    new UserChange.Remove("ann", guard),
-                    new UserChange.Put("ann", true, ann.rights(), UserChange.Put.ALWAYS, guard))) {
+            for (SettingChange change : List.of(
+                    new SettingChange.RemoveSecret("ann", secret.id(), guard),
+                    new SettingChange.Remove("ann", guard),
+                    new SettingChange.Put("ann", true, ann.rights(), SettingChange.Put.ALWAYS, guard))) {
                 assertThat(refusal(change, ann))
                         .as("%s", change)
                         .isEqualTo(guard == Guard.ANY_ADMIN ? null : UserDecision.Refusal.LAST_ADMIN);
@@ -182,7 +182,7 @@ class UserTableTest {
     @Test
     void theFirstAdministratorClosesTheCluster() {
         UserTable empty = new UserTable(0, List.of());
-        UserChange.Found found = new UserChange.Found("ann", 1, new byte[32]);
+        SettingChange.Found found = new SettingChange.Found("ann", 1, new byte[32]);
         UserDecision decision = UserDecision.of(found, empty, NOW);
         assertThat(decision.rows()).extracting(User::name).containsExactly("ann", User.ANONYMOUS);
         assertThat(decision.rows()).extracting(row -> row.has(Right.Kind.READ)).containsExactly(true, false);
@@ -197,8 +197,8 @@ class UserTableTest {
                 .mapToObj(i -> user("u" + i))
                 .toList();
         UserTable full = new UserTable(1, many);
-        UserChange.Put put =
-                new UserChange.Put("one-more", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
+        SettingChange.Put put =
+                new SettingChange.Put("one-more", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
         assertThat(UserDecision.of(put, full, NOW).refusal()).isEqualTo(UserDecision.Refusal.INVALID);
         assertThat(UserDecision.of(put, new UserTable(1, many.subList(1, many.size())), NOW)
                         .refusal())

@@ -9,8 +9,8 @@ import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
-import dev.varve.commands.users.UserChange.Guard;
+import dev.varve.commands.users.SettingChange;
+import dev.varve.commands.users.SettingChange.Guard;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.UserRow;
@@ -38,39 +38,39 @@ public final class UserCodec {
     private UserCodec() {}
 
     /** A change for the leader. */
-    public record Forwarded(Sender sender, UserChange change) {}
+    public record Forwarded(Sender sender, SettingChange change) {}
 
     public static byte[] encode(Forwarded forwarded) {
         BodyWriter out = new BodyWriter(256)
                 .text(forwarded.sender().user())
                 .i64(forwarded.sender().usersRevision());
         switch (forwarded.change()) {
-            case UserChange.Put put -> {
+            case SettingChange.Put put -> {
                 out.u8(PUT).text(put.name()).u8(put.disabled() ? 1 : 0).i64(put.condition());
                 out.u8(put.guard() == Guard.NONE ? 1 : 0).u16(put.rights().size());
                 put.rights().forEach(right -> out.u8(right.kind().number()).shortBytes(right.prefix()));
             }
-            case UserChange.Remove remove ->
+            case SettingChange.Remove remove ->
                 out.u8(REMOVE).text(remove.name()).u8(remove.guard() == Guard.NONE ? 1 : 0);
-            case UserChange.AddSecret add ->
+            case SettingChange.AddSecret add ->
                 out.u8(ADD_SECRET)
                         .text(add.name())
                         .i64(add.id())
                         .shortBytes(add.hash())
                         .i64(add.lifetimeMicros());
-            case UserChange.RemoveSecret remove ->
+            case SettingChange.RemoveSecret remove ->
                 out.u8(REMOVE_SECRET).text(remove.name()).i64(remove.id());
-            case UserChange.Found found ->
+            case SettingChange.Found found ->
                 out.u8(FOUND).text(found.name()).i64(found.id()).shortBytes(found.hash());
-            case UserChange.OfEvents(EventSetting setting) ->
+            case SettingChange.OfEvents(EventSetting setting) ->
                 out.u8(EVENTS).text("").shortBytes(setting.row());
-            case UserChange.OfQuota(QuotaChange change) ->
+            case SettingChange.OfQuota(QuotaChange change) ->
                 out.u8(QUOTA)
                         .text("")
                         .shortBytes(change.prefix())
                         .i64(change.maxBytes())
                         .u8(change.whenFull().number());
-            case UserChange.OfLibraries(LibraryChange change) -> {
+            case SettingChange.OfLibraries(LibraryChange change) -> {
                 out.u8(LIBRARIES)
                         .text(change.deleted())
                         .text(change.mode().name())
@@ -80,10 +80,10 @@ public final class UserCodec {
         }
         out.i64(forwarded.sender().secretId());
         int guard = switch (forwarded.change()) {
-            case UserChange.Put put when put.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
-            case UserChange.Remove remove when remove.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
-            case UserChange.RemoveSecret remove when remove.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
-            case UserChange.RemoveSecret remove when remove.guard() == Guard.NONE -> FORCED;
+            case SettingChange.Put put when put.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
+            case SettingChange.Remove remove when remove.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
+            case SettingChange.RemoveSecret remove when remove.guard() == Guard.ADMIN_WITH_SECRET -> NEEDS_SECRET;
+            case SettingChange.RemoveSecret remove when remove.guard() == Guard.NONE -> FORCED;
             default -> 0;
         };
         return (guard == 0 ? out : out.u8(guard)).bytes();
@@ -98,19 +98,19 @@ public final class UserCodec {
         BodyReader in = new BodyReader(body);
         String sender = in.text();
         long usersRevision = in.i64();
-        UserChange change = change(in);
+        SettingChange change = change(in);
         Sender from = new Sender(sender, usersRevision, in.i64Or(0));
         int guard = in.u8Or(0);
         return new Forwarded(
                 from, guard == 0 ? change : with(change, guard == FORCED ? Guard.NONE : Guard.ADMIN_WITH_SECRET));
     }
 
-    private static UserChange with(UserChange change, Guard guard) {
+    private static SettingChange with(SettingChange change, Guard guard) {
         return switch (change) {
-            case UserChange.Put put ->
-                new UserChange.Put(put.name(), put.disabled(), put.rights(), put.condition(), guard);
-            case UserChange.Remove remove -> new UserChange.Remove(remove.name(), guard);
-            case UserChange.RemoveSecret remove -> new UserChange.RemoveSecret(remove.name(), remove.id(), guard);
+            case SettingChange.Put put ->
+                new SettingChange.Put(put.name(), put.disabled(), put.rights(), put.condition(), guard);
+            case SettingChange.Remove remove -> new SettingChange.Remove(remove.name(), guard);
+            case SettingChange.RemoveSecret remove -> new SettingChange.RemoveSecret(remove.name(), remove.id(), guard);
             default -> change;
         };
     }
@@ -119,7 +119,7 @@ public final class UserCodec {
         return force == 0 ? Guard.ANY_ADMIN : Guard.NONE;
     }
 
-    private static UserChange change(BodyReader in) {
+    private static SettingChange change(BodyReader in) {
         int kind = in.u8();
         String name = in.text();
         return switch (kind) {
@@ -127,16 +127,16 @@ public final class UserCodec {
                 boolean disabled = in.u8() != 0;
                 long condition = in.i64();
                 Guard guard = guard(in.u8());
-                yield new UserChange.Put(name, disabled, rights(in), condition, guard);
+                yield new SettingChange.Put(name, disabled, rights(in), condition, guard);
             }
-            case REMOVE -> new UserChange.Remove(name, guard(in.u8()));
-            case ADD_SECRET -> new UserChange.AddSecret(name, in.i64(), in.shortBytes(), in.i64());
-            case REMOVE_SECRET -> new UserChange.RemoveSecret(name, in.i64(), Guard.ANY_ADMIN);
-            case FOUND -> new UserChange.Found(name, in.i64(), in.shortBytes());
-            case EVENTS -> new UserChange.OfEvents(EventSetting.ofRow(in.shortBytes()));
-            case QUOTA -> new UserChange.OfQuota(new QuotaChange(in.shortBytes(), in.i64(), WhenFull.of(in.u8())));
+            case REMOVE -> new SettingChange.Remove(name, guard(in.u8()));
+            case ADD_SECRET -> new SettingChange.AddSecret(name, in.i64(), in.shortBytes(), in.i64());
+            case REMOVE_SECRET -> new SettingChange.RemoveSecret(name, in.i64(), Guard.ANY_ADMIN);
+            case FOUND -> new SettingChange.Found(name, in.i64(), in.shortBytes());
+            case EVENTS -> new SettingChange.OfEvents(EventSetting.ofRow(in.shortBytes()));
+            case QUOTA -> new SettingChange.OfQuota(new QuotaChange(in.shortBytes(), in.i64(), WhenFull.of(in.u8())));
             case LIBRARIES ->
-                new UserChange.OfLibraries(
+                new SettingChange.OfLibraries(
                         new LibraryChange(LibraryChange.Mode.valueOf(in.text()), libraries(in), name));
             default -> throw new IllegalArgumentException("unknown kind of user change: " + kind);
         };

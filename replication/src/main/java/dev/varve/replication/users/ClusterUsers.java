@@ -2,7 +2,7 @@ package dev.varve.replication.users;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
@@ -112,7 +112,7 @@ public final class ClusterUsers implements ServedUsers {
     }
 
     @Override
-    public void change(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
+    public void change(SettingChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
         Deadline deadline = peers.at(deadlineNanos);
         var _ = peers.start(sender.tenant(), () -> {
                     UserOutcome outcome = askLeader(new UserCodec.Forwarded(sender, change), deadline);
@@ -176,12 +176,12 @@ public final class ClusterUsers implements ServedUsers {
     }
 
     /** A refusal such as "no such user" could mean that an earlier request has made the change. */
-    private static boolean needsShards(UserChange change, UserOutcome outcome) {
+    private static boolean needsShards(SettingChange change, UserOutcome outcome) {
         return outcome.failure() == null
                 && (outcome.refusal() == null
                         || outcome.refusal() == Refusal.NO_SUCH_USER
                         || outcome.refusal() == Refusal.CONDITION_FAILED
-                        || change instanceof UserChange.OfLibraries);
+                        || change instanceof SettingChange.OfLibraries);
     }
 
     /**

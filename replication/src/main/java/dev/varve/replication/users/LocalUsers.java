@@ -2,7 +2,7 @@ package dev.varve.replication.users;
 
 import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.Sender;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
@@ -32,7 +32,7 @@ public final class LocalUsers implements ServedUsers {
     }
 
     @Override
-    public void change(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
+    public void change(SettingChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
         writer.change(change, sender, callback);
     }
 }

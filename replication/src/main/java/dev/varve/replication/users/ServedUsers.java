@@ -1,7 +1,7 @@
 package dev.varve.replication.users;
 
 import dev.varve.commands.Sender;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
 import java.util.function.Consumer;
@@ -25,7 +25,7 @@ public interface ServedUsers {
      *     except for those that take longer than two seconds. A change that some shard has not confirmed fails,
      *     although it {@linkplain UserOutcome#isSaved is saved}. Must not block
      */
-    void change(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback);
+    void change(SettingChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback);
 
     /**
      * Passes an outcome on once all shards have its change, or for a refusal the users of this node. Otherwise the

@@ -8,7 +8,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.UserRows;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserDecision;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.UserTable;
@@ -52,7 +52,7 @@ public final class UserWriter {
      * @param sender the user who asks for it
      * @param callback receives the outcome, once
      */
-    public void change(UserChange change, Sender sender, Consumer<UserOutcome> callback) {
+    public void change(SettingChange change, Sender sender, Consumer<UserOutcome> callback) {
         synchronized (this) {
             waiting.add(new Change(change, sender, callback));
             if (busy) {
@@ -83,7 +83,7 @@ public final class UserWriter {
 
     private final class Change {
 
-        private final UserChange change;
+        private final SettingChange change;
         private final Sender sender;
         private final Consumer<UserOutcome> callback;
         private @Nullable UserDecision decision;
@@ -91,7 +91,7 @@ public final class UserWriter {
         /** The call of {@link #decide} and the outcome; the later one goes on to the next change. */
         private final AtomicInteger left = new AtomicInteger(2);
 
-        Change(UserChange change, Sender sender, Consumer<UserOutcome> callback) {
+        Change(SettingChange change, Sender sender, Consumer<UserOutcome> callback) {
             this.change = change;
             this.sender = sender;
             this.callback = callback;
@@ -115,7 +115,7 @@ public final class UserWriter {
                 end(UserOutcome.refused(made.refusal(), made.message()));
             } else {
                 Sender checked = new Sender(sender.user(), table.revision(), sender.secretId());
-                Set<String> names = change instanceof UserChange.Found
+                Set<String> names = change instanceof SettingChange.Found
                         ? Set.copyOf(List.of(change.name(), User.ANONYMOUS))
                         : Set.of(change.name());
                 sequencer.accept(Command.changeUsers(new UserRows(names, made::addTo), checked), this::ended);
@@ -123,7 +123,7 @@ public final class UserWriter {
         }
 
         private @Nullable StoreException refusal(@Nullable User user) {
-            boolean needsOnlyWrite = change instanceof UserChange.OfEvents events
+            boolean needsOnlyWrite = change instanceof SettingChange.OfEvents events
                     && users.reportedEvents().isCompletedBy(events.setting());
             return needsOnlyWrite && user != null && user.has(Right.Kind.WRITE)
                     ? null

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.levels.LevelRaising;
 import dev.varve.replication.levels.LevelRequests;
@@ -50,7 +50,7 @@ class CallBytesTest {
         request(
                 "users",
                 ClusterUsers.CALL,
-                new UserCodec.Forwarded(SENDER, new UserChange.Remove("v", UserChange.Guard.NONE)));
+                new UserCodec.Forwarded(SENDER, new SettingChange.Remove("v", SettingChange.Guard.NONE)));
         answer("users changed", ClusterUsers.CALL, UserOutcome.changed(5, null));
         failure("users failed", ClusterUsers.CALL, "no");
         request("time", TimeRounds.CALL, Empty.EMPTY);

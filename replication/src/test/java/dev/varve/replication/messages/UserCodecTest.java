@@ -3,7 +3,7 @@ package dev.varve.replication.messages;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Sender;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -12,11 +12,11 @@ class UserCodecTest {
 
     @ParameterizedTest
     @EnumSource
-    void theGuardOfAChangeReachesTheLeader(UserChange.Guard guard) {
-        for (UserChange change : List.of(
-                new UserChange.Put("ann", true, List.of(), UserChange.Put.ALWAYS, guard),
-                new UserChange.Remove("ann", guard),
-                new UserChange.RemoveSecret("ann", 7, guard))) {
+    void theGuardOfAChangeReachesTheLeader(SettingChange.Guard guard) {
+        for (SettingChange change : List.of(
+                new SettingChange.Put("ann", true, List.of(), SettingChange.Put.ALWAYS, guard),
+                new SettingChange.Remove("ann", guard),
+                new SettingChange.RemoveSecret("ann", 7, guard))) {
             UserCodec.Forwarded forwarded = new UserCodec.Forwarded(new Sender("root", 2, 3), change);
             assertThat(UserCodec.decode(UserCodec.encode(forwarded))).isEqualTo(forwarded);
         }

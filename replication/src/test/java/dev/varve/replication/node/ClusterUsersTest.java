@@ -8,7 +8,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserDecision;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
@@ -66,20 +66,20 @@ class ClusterUsersTest {
         return System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
     }
 
-    private static UserOutcome change(ServedStore node, UserChange change, Sender sender) throws Exception {
+    private static UserOutcome change(ServedStore node, SettingChange change, Sender sender) throws Exception {
         CompletableFuture<UserOutcome> ended = new CompletableFuture<>();
         node.users().change(change, sender, soon(), ended::complete);
         return ended.get(90, TimeUnit.SECONDS);
     }
 
     private static void put(ServedStore node, String name, Right... rights) throws Exception {
-        make(node, new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE));
+        make(node, new SettingChange.Put(name, false, List.of(rights), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
         if (!name.equals(User.ANONYMOUS)) {
-            make(node, new UserChange.AddSecret(name, SECRET, new byte[32], 0));
+            make(node, new SettingChange.AddSecret(name, SECRET, new byte[32], 0));
         }
     }
 
-    private static void make(ServedStore node, UserChange change) throws Exception {
+    private static void make(ServedStore node, SettingChange change) throws Exception {
         UserOutcome outcome = change(node, change, ADMIN);
         assertThat(outcome.failure()).isNull();
         assertThat(outcome.refusal()).isNull();
@@ -151,7 +151,7 @@ class ClusterUsersTest {
                 });
             }
             InProcessCluster.until("there are writes", () -> last.get() > 50);
-            UserOutcome removed = change(leader, new UserChange.Remove("app", UserChange.Guard.ANY_ADMIN), ADMIN);
+            UserOutcome removed = change(leader, new SettingChange.Remove("app", SettingChange.Guard.ANY_ADMIN), ADMIN);
             for (Thread writer : writers) {
                 writer.join();
             }
@@ -179,8 +179,8 @@ class ClusterUsersTest {
             // An older node sends no user, which stands for anonymous.
             assertThat(write(follower, "k", User.ANONYMOUS).get()).isEqualTo(StoreException.Kind.NOT_ALLOWED);
             assertThat(write(follower, "k", User.ADMIN_SECRET).get()).isInstanceOf(Long.class);
-            UserChange put =
-                    new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
+            SettingChange put =
+                    new SettingChange.Put("x", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
             assertThat(change(follower, put, sender("app", 0)).failure())
                     .extracting(StoreException::kind)
                     .isEqualTo(StoreException.Kind.NOT_ALLOWED);
@@ -205,7 +205,7 @@ class ClusterUsersTest {
             Map<String, CompletableFuture<UserOutcome>> removals = new TreeMap<>();
             for (String admin : admins) {
                 removals.put(admin, new CompletableFuture<>());
-                UserChange removal = new UserChange.RemoveSecret(admin, SECRET, UserChange.Guard.ANY_ADMIN);
+                SettingChange removal = new SettingChange.RemoveSecret(admin, SECRET, SettingChange.Guard.ANY_ADMIN);
                 cluster.node(admin).users().change(removal, ADMIN, soon(), removals.get(admin)::complete);
             }
             removals.values().removeIf(removal -> removal.join().isSaved());
@@ -214,19 +214,19 @@ class ClusterUsersTest {
             for (var refused : removals.entrySet()) {
                 assertThat(refused.getValue().get().refusal()).isEqualTo(UserDecision.Refusal.LAST_ADMIN);
                 String admin = refused.getKey();
-                make(cluster.node(admin), new UserChange.RemoveSecret(admin, SECRET, UserChange.Guard.NONE));
+                make(cluster.node(admin), new SettingChange.RemoveSecret(admin, SECRET, SettingChange.Guard.NONE));
             }
         }
     }
 
     private static void aSecretThatALaggingNodeAcceptsIsRefused(ServedStore follower) throws Exception {
         put(follower, "web", Right.ALL);
-        make(follower, new UserChange.AddSecret("web", 1, new byte[32], 1)); // Expires after a microsecond.
-        make(follower, new UserChange.AddSecret("web", 2, new byte[32], 0));
-        make(follower, new UserChange.RemoveSecret("web", 2, UserChange.Guard.ANY_ADMIN));
+        make(follower, new SettingChange.AddSecret("web", 1, new byte[32], 1)); // Expires after a microsecond.
+        make(follower, new SettingChange.AddSecret("web", 2, new byte[32], 0));
+        make(follower, new SettingChange.RemoveSecret("web", 2, SettingChange.Guard.ANY_ADMIN));
 
         assertThat(write(follower, "k", sender("web", 0)).get()).isInstanceOf(Long.class);
-        UserChange put = new UserChange.Put("x", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.ANY_ADMIN);
+        SettingChange put = new SettingChange.Put("x", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
         for (long id : new long[] {1, 2}) {
             Sender lagging = new Sender("web", 0, id);
             assertThat(write(follower, "k", lagging).get()).isEqualTo(StoreException.Kind.UNAUTHENTICATED);
@@ -261,8 +261,8 @@ class ClusterUsersTest {
     void aNodeThatStartsAloneKnowsWhatItLacks() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             put(cluster.node("n1"), "ann", Right.ALL);
-            UserChange closing =
-                    new UserChange.Put(User.ANONYMOUS, false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
+            SettingChange closing =
+                    new SettingChange.Put(User.ANONYMOUS, false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
             UserDecision closed =
                     UserDecision.of(closing, cluster.node("n1").users().known().table(), 0);
             cluster.stopAll();

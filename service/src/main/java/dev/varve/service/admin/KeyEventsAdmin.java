@@ -2,7 +2,7 @@ package dev.varve.service.admin;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.events.EventSetting;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -58,7 +58,7 @@ public final class KeyEventsAdmin {
             callback.accept(null); // So such users make only a few changes in all.
             return;
         }
-        served.users().change(new UserChange.OfEvents(wanted), caller.sender(), deadlineNanos, outcome -> {
+        served.users().change(new SettingChange.OfEvents(wanted), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
             audit.done(caller, "keyspace-events", wanted.text(), outcome.isSaved() ? null : failure);
             if (failure != null) {

@@ -3,7 +3,7 @@ package dev.varve.service.admin;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.commands.functions.Library;
 import dev.varve.commands.functions.LibraryChange;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -59,7 +59,7 @@ public final class LibraryAdmin {
         String action = "library-" + change.mode().name().toLowerCase(Locale.ROOT);
         String names =
                 change.deleted() + change.added().stream().map(Library::name).collect(Collectors.joining(","));
-        served.users().change(new UserChange.OfLibraries(change), caller.sender(), deadlineNanos, outcome -> {
+        served.users().change(new SettingChange.OfLibraries(change), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
             audit.done(caller, action, names, outcome.isSaved() ? null : failure);
             callback.accept(failure);

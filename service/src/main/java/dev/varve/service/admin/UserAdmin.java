@@ -3,7 +3,7 @@ package dev.varve.service.admin;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.NewSecret;
@@ -59,11 +59,11 @@ public final class UserAdmin {
      */
     public record Remaining(boolean force, boolean requiresSecret) {
 
-        private UserChange.Guard guard() {
+        private SettingChange.Guard guard() {
             if (force) {
-                return UserChange.Guard.NONE;
+                return SettingChange.Guard.NONE;
             }
-            return requiresSecret ? UserChange.Guard.ADMIN_WITH_SECRET : UserChange.Guard.ANY_ADMIN;
+            return requiresSecret ? SettingChange.Guard.ADMIN_WITH_SECRET : SettingChange.Guard.ANY_ADMIN;
         }
     }
 
@@ -154,11 +154,11 @@ public final class UserAdmin {
             long deadlineNanos,
             BiConsumer<@Nullable UserStatus, @Nullable ServiceException> callback) {
         long condition = switch (expected) {
-            case Expected.Anything _ -> UserChange.Put.ALWAYS;
-            case Expected.Absent _ -> UserChange.Put.ABSENT;
+            case Expected.Anything _ -> SettingChange.Put.ALWAYS;
+            case Expected.Absent _ -> SettingChange.Put.ABSENT;
             case Expected.Unchanged unchanged -> unchanged.revision();
         };
-        UserChange change = new UserChange.Put(
+        SettingChange change = new SettingChange.Put(
                 name, disabled, rights.stream().map(Statuses::right).toList(), condition, remaining.guard());
         String action = expected instanceof Expected.Absent ? "user-add" : "user-change";
         change(caller, action, change, deadlineNanos, (outcome, failure) -> {
@@ -175,7 +175,7 @@ public final class UserAdmin {
      * @param callback receives a failure of the kind {@code USER_CHANGED} if there are other users already
      */
     public void found(String name, String secret, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
-        UserChange change = new UserChange.Found(name, Secret.id(secret), Secret.hash(secret));
+        SettingChange change = new SettingChange.Found(name, Secret.id(secret), Secret.hash(secret));
         if (!served.users().known().table().isEmpty()) {
             callback.accept(new ServiceException(ServiceException.Kind.USER_CHANGED, "there are users already"));
             return;
@@ -196,7 +196,7 @@ public final class UserAdmin {
             Remaining remaining,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
-        change(caller, "user-remove", new UserChange.Remove(name, remaining.guard()), deadlineNanos, callback);
+        change(caller, "user-remove", new SettingChange.Remove(name, remaining.guard()), deadlineNanos, callback);
     }
 
     /**
@@ -217,7 +217,7 @@ public final class UserAdmin {
         change(
                 caller,
                 "secret-add",
-                new UserChange.AddSecret(name, Secret.id(secret), Secret.hash(secret), lifetimeMicros),
+                new SettingChange.AddSecret(name, Secret.id(secret), Secret.hash(secret), lifetimeMicros),
                 deadlineNanos,
                 (outcome, failure) -> callback.accept(outcome.isSaved(), failure));
         return new NewSecret(Secret.text(Secret.id(secret)), secret);
@@ -234,7 +234,7 @@ public final class UserAdmin {
         change(
                 caller,
                 "secret-remove",
-                new UserChange.RemoveSecret(name, Secret.idOf(id), remaining.guard()),
+                new SettingChange.RemoveSecret(name, Secret.idOf(id), remaining.guard()),
                 deadlineNanos,
                 callback);
     }
@@ -242,7 +242,7 @@ public final class UserAdmin {
     private void change(
             Caller caller,
             String action,
-            UserChange change,
+            SettingChange change,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
         change(caller, action, change, deadlineNanos, (_, failure) -> callback.accept(failure));
@@ -251,7 +251,7 @@ public final class UserAdmin {
     private void change(
             Caller caller,
             String action,
-            UserChange change,
+            SettingChange change,
             long deadlineNanos,
             BiConsumer<UserOutcome, @Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);

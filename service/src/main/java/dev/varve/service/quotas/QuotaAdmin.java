@@ -5,7 +5,7 @@ import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.commands.quotas.Quotas;
 import dev.varve.commands.quotas.WhenFull;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.QuotaList;
@@ -146,7 +146,7 @@ public final class QuotaAdmin {
             QuotaChange change,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
-        served.users().change(new UserChange.OfQuota(change), caller.sender(), deadlineNanos, outcome -> {
+        served.users().change(new SettingChange.OfQuota(change), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
             audit.done(caller, action, ShownKey.shortened(change.prefix()) + terms, outcome.isSaved() ? null : failure);
             callback.accept(failure);

@@ -13,7 +13,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.UserStatus;
 import dev.varve.replication.node.Replica;
@@ -385,10 +385,10 @@ class KeyValueServiceTest {
 
     private UserOutcome changeUser(String name, Right... rights) {
         return changeUser(
-                new UserChange.Put(name, false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE));
+                new SettingChange.Put(name, false, List.of(rights), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
     }
 
-    private UserOutcome changeUser(UserChange change) {
+    private UserOutcome changeUser(SettingChange change) {
         CompletableFuture<UserOutcome> ended = new CompletableFuture<>();
         served.users().change(change, new Sender(User.ADMIN_SECRET, 0, 0), Long.MAX_VALUE, ended::complete);
         return ended.join();
@@ -426,11 +426,11 @@ class KeyValueServiceTest {
 
     @Test
     void aFormerAdministratorIsRefusedByANodeThatLagsBehind() {
-        UserChange.Put admin =
-                new UserChange.Put("ann", false, List.of(Right.ALL), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
+        SettingChange.Put admin =
+                new SettingChange.Put("ann", false, List.of(Right.ALL), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
         String secret = Secret.generate(new Random(1));
         changeUser(admin);
-        changeUser(new UserChange.AddSecret("ann", Secret.id(secret), Secret.hash(secret), 0));
+        changeUser(new SettingChange.AddSecret("ann", Secret.id(secret), Secret.hash(secret), 0));
         AccessControl lagging = new AccessControl(
                 overriding(Map.of("awaitCurrent", arguments -> {
                     changeUser("ann"); // The node learns only now that she lost her rights.

@@ -8,7 +8,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
@@ -188,12 +188,12 @@ class WatchesTest {
             assertThat(watch.next()).isNotNull();
 
             CompletableFuture<UserOutcome> changed = new CompletableFuture<>();
-            UserChange narrow = new UserChange.Put(
+            SettingChange narrow = new SettingChange.Put(
                     User.ANONYMOUS,
                     false,
                     List.of(Right.of(Right.Kind.MONITOR)),
-                    UserChange.Put.ALWAYS,
-                    UserChange.Guard.NONE);
+                    SettingChange.Put.ALWAYS,
+                    SettingChange.Guard.NONE);
             served.users().change(narrow, Sender.ANONYMOUS, Long.MAX_VALUE, changed::complete);
             assertThat(changed.join().revision()).isPositive();
             store.put(key, key);

@@ -14,7 +14,7 @@ import dev.varve.commands.Write;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Intake;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
@@ -149,7 +149,7 @@ class MergeJobsTest {
         assertThat(list.retired()).map(ShardList.Retired::mergedInto).containsExactly(5, 5, 6, 6);
 
         CompletableFuture<UserOutcome> users = new CompletableFuture<>();
-        UserChange change = new UserChange.Put("app", false, List.of(), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
+        SettingChange change = new SettingChange.Put("app", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
         cluster.node("a").users().change(change, new Sender(User.ADMIN_SECRET, 0, 0), soon(), users::complete);
         assertThat(users.join().failure())
                 .as("a change of users does not wait for retired shards")

@@ -11,7 +11,7 @@ import dev.varve.commands.Write;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
@@ -87,7 +87,7 @@ class ShardJobsTest {
         }
     }
 
-    private static long change(SimulatedCluster cluster, UserChange change) {
+    private static long change(SimulatedCluster cluster, SettingChange change) {
         CompletableFuture<UserOutcome> outcome = new CompletableFuture<>();
         cluster.node("a").users().change(change, ADMIN, soon(), outcome::complete);
         assertThat(outcome.join().failure()).isNull();
@@ -100,9 +100,9 @@ class ShardJobsTest {
             cluster.begin();
             long secret = Secret.idOf("k3v9x0ab");
             List<Right> rights = List.of(new Right(Right.Kind.WRITE, new byte[0]));
-            change(cluster, new UserChange.Put("app", false, rights, UserChange.Put.ALWAYS, UserChange.Guard.NONE));
+            change(cluster, new SettingChange.Put("app", false, rights, SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
             Sender app = new Sender(
-                    "app", change(cluster, new UserChange.AddSecret("app", secret, new byte[32], 0)), secret);
+                    "app", change(cluster, new SettingChange.AddSecret("app", secret, new byte[32], 0)), secret);
             assertThat(refusal(cluster.admin("b").enable(3, app, soon())).kind())
                     .isEqualTo(Kind.NOT_ALLOWED);
             assertThat(refusal(cluster.admin("b").enable(5, ADMIN, soon()))).hasMessageContaining("the cluster has 3");

@@ -15,7 +15,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.SettingChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
@@ -340,7 +340,7 @@ class ShardHostTest {
         }
     }
 
-    private static long change(ServedStore node, UserChange change) {
+    private static long change(ServedStore node, SettingChange change) {
         UserOutcome outcome =
                 HostedShards.<UserOutcome>result(done -> node.users().change(change, ADMIN, soon(), done));
         assertThat(outcome.failure()).isNull();
@@ -348,8 +348,8 @@ class ShardHostTest {
         return outcome.revision();
     }
 
-    private static UserChange app(Right... rights) {
-        return new UserChange.Put("app", false, List.of(rights), UserChange.Put.ALWAYS, UserChange.Guard.NONE);
+    private static SettingChange app(Right... rights) {
+        return new SettingChange.Put("app", false, List.of(rights), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
     }
 
     @Test
@@ -361,7 +361,7 @@ class ShardHostTest {
             String leader = shards.leader("n1", 1);
             String late = cluster.other(leader);
             change(cluster.node(late), app(new Right(Right.Kind.WRITE, new byte[0])));
-            long allowed = change(cluster.node(late), new UserChange.AddSecret("app", SECRET, new byte[32], 0));
+            long allowed = change(cluster.node(late), new SettingChange.AddSecret("app", SECRET, new byte[32], 0));
             Sender app = new Sender("app", allowed, SECRET);
             assertThat(shards.submit(
                             late, 1, Commands.put(bytes("a"), bytes("a")).by(app)))

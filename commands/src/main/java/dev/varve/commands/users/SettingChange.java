@@ -6,7 +6,7 @@ import dev.varve.commands.quotas.QuotaChange;
 import java.util.List;
 
 /** A change of a user, the libraries, a quota or a setting, which the leader decides. Its arrays must not change. */
-public sealed interface UserChange {
+public sealed interface SettingChange {
 
     /** Returns the name of the user. */
     String name();
@@ -26,7 +26,7 @@ public sealed interface UserChange {
      *
      * @param condition what must hold for the user's row: one of the constants, or its revision
      */
-    record Put(String name, boolean disabled, List<Right> rights, long condition, Guard guard) implements UserChange {
+    record Put(String name, boolean disabled, List<Right> rights, long condition, Guard guard) implements SettingChange {
 
         /** The change needs no condition. */
         public static final long ALWAYS = -1;
@@ -36,7 +36,7 @@ public sealed interface UserChange {
     }
 
     /** Removes a user with all secrets. */
-    record Remove(String name, Guard guard) implements UserChange {}
+    record Remove(String name, Guard guard) implements SettingChange {}
 
     /**
      * Adds a secret.
@@ -45,10 +45,10 @@ public sealed interface UserChange {
      * @param lifetimeMicros after which time it expires; 0 for never
      */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    record AddSecret(String name, long id, byte[] hash, long lifetimeMicros) implements UserChange {}
+    record AddSecret(String name, long id, byte[] hash, long lifetimeMicros) implements SettingChange {}
 
     /** Changes the libraries of Redis functions, and no user. */
-    record OfLibraries(LibraryChange change) implements UserChange {
+    record OfLibraries(LibraryChange change) implements SettingChange {
 
         @Override
         public String name() {
@@ -57,7 +57,7 @@ public sealed interface UserChange {
     }
 
     /** Sets or removes a quota, and changes no user. */
-    record OfQuota(QuotaChange change) implements UserChange {
+    record OfQuota(QuotaChange change) implements SettingChange {
 
         @Override
         public String name() {
@@ -66,7 +66,7 @@ public sealed interface UserChange {
     }
 
     /** Changes the setting for keyspace events, and no user. */
-    record OfEvents(EventSetting setting) implements UserChange {
+    record OfEvents(EventSetting setting) implements SettingChange {
 
         @Override
         public String name() {
@@ -75,7 +75,7 @@ public sealed interface UserChange {
     }
 
     /** Removes a secret. */
-    record RemoveSecret(String name, long id, Guard guard) implements UserChange {}
+    record RemoveSecret(String name, long id, Guard guard) implements SettingChange {}
 
     /**
      * Creates the first administrator, and takes all rights from {@code anonymous}. Does nothing if there are other
@@ -84,5 +84,5 @@ public sealed interface UserChange {
      * @param hash see {@link Secret#hash}
      */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    record Found(String name, long id, byte[] hash) implements UserChange {}
+    record Found(String name, long id, byte[] hash) implements SettingChange {}
 }
