@@ -207,7 +207,7 @@ final class Decider {
             }
             answer(run, basis);
         } else if (!isRefused(pending, logExpiries(prior.expiries)) && hasRoom(pending, effects)) {
-            if (prior.dropsRows && sequencer.bug != PlantedBug.SWEEP_FREES_KEY_EARLY) {
+            if (prior.dropsRows) {
                 pending.dropsRows = true;
                 waiting.enqueue(pending);
             }

@@ -373,7 +373,7 @@ public final class PendingCommand implements WriteCallback {
     }
 
     /** Returns whether the command sets or deletes single keys, whatever they hold. */
-    public boolean isPlain() {
+    boolean isPlain() {
         return !hasOperations() && command.conditions().isEmpty() && ranges.isEmpty();
     }
 

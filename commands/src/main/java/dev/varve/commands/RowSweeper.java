@@ -121,7 +121,6 @@ public final class RowSweeper implements AutoCloseable {
         /** After a split, an upload goes on with the rows in the shard of its key. */
         private boolean isLeased(PriorState prior) {
             return !prior.isForeign(generation.key())
-                    && !prior.host.has(PlantedBug.SWEEP_IGNORES_LEASE)
                     && new UploadRows(generation).isLeased(new StoredRows(state.keys(), prior), prior.nowMicros());
         }
     }

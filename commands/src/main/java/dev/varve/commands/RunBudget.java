@@ -53,9 +53,6 @@ abstract class RunBudget implements RunState {
 
         /** Returns what deletes the keys that have expired. */
         KeyExpiry expiry();
-
-        /** Returns whether a test has planted this bug. */
-        boolean has(PlantedBug bug);
     }
 
     /** Ends a run. It is an error, so that operations and scripts do not catch it. */

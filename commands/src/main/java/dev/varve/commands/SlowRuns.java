@@ -205,11 +205,6 @@ final class SlowRuns implements RunBudget.Host {
     }
 
     @Override
-    public boolean has(PlantedBug planted) {
-        return sequencer.bug == planted;
-    }
-
-    @Override
     public ThreadShare largeRuns() {
         return sequencer.largeRuns;
     }

@@ -148,11 +148,9 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
          * sweep {@linkplain WriteView#dropRows keeps the key} until it is committed. Later ones wait for this command.
          */
         private Head count(PriorState prior) {
-            if (!prior.host.has(PlantedBug.FINISH_IGNORES_PENDING_RANGE)) {
-                prior.requireCommitted(prior.key(key, PriorState.Need.VERSION));
-            }
+            prior.requireCommitted(prior.key(key, PriorState.Need.VERSION));
             Head head = rows(this).count(new StoredRows(prior.state.keys(), prior), length, shift);
-            if (head.count() != chunkCount + 1L && !prior.host.has(PlantedBug.FINISH_IGNORES_COUNT)) {
+            if (head.count() != chunkCount + 1L) {
                 throw UploadLost.of("a part of the value was deleted before its upload ended: a range with the key"
                         + " was deleted, or the upload paused for minutes");
             }

@@ -94,9 +94,6 @@ public final class WriteSequencer {
     private final KeyExpiry expiry;
     private final RowSweeper sweeper;
 
-    /** Only tests set it. */
-    volatile @Nullable PlantedBug bug;
-
     /** Null unless the store is a shard, or may become one. Written under the lock. */
     private volatile @Nullable ShardHooks shard;
 

@@ -139,12 +139,12 @@ class UploadStepTest {
     }
 
     /** Causes each event before each step, committed or still pending. Returns the cases that end wrongly. */
-    private static List<String> wrongCases(@Nullable PlantedBug bug) {
+    private static List<String> wrongCases() {
         List<String> wrong = new ArrayList<>();
         for (Event event : Event.values()) {
             for (int step = 0; step < STEPS.size(); step++) {
                 for (boolean commits : List.of(true, false)) {
-                    if (!endsRightly(bug, event, step, commits)) {
+                    if (!endsRightly(event, step, commits)) {
                         wrong.add((commits ? "committed " : "pending ") + event + " before step " + step);
                     }
                 }
@@ -153,9 +153,8 @@ class UploadStepTest {
         return wrong;
     }
 
-    private static boolean endsRightly(@Nullable PlantedBug bug, Event event, int step, boolean commits) {
+    private static boolean endsRightly(Event event, int step, boolean commits) {
         Node node = new Node();
-        node.sequencer.bug = bug;
         STEPS.subList(0, step).forEach(node::write);
         node.cause(event);
         if (commits) {
@@ -176,18 +175,7 @@ class UploadStepTest {
 
     @Test
     void whateverHappensBeforeAStepTheValueIsWholeAndNoRowIsLeft() {
-        assertThat(wrongCases(null)).isEmpty();
-    }
-
-    @ParameterizedTest
-    @CsvSource({
-        "FINISH_IGNORES_COUNT, committed RANGE_DELETE before step 1",
-        "FINISH_IGNORES_PENDING_RANGE, pending RANGE_DELETE before step 3",
-        "SWEEP_FREES_KEY_EARLY, pending SWEEP_AFTER_LEASE before step 3",
-        "SWEEP_IGNORES_LEASE, committed SWEEP before step 1"
-    })
-    void theseCasesFindAPlantedBug(PlantedBug bug, String wrongCase) {
-        assertThat(wrongCases(bug)).contains(wrongCase);
+        assertThat(wrongCases()).isEmpty();
     }
 
     @Test

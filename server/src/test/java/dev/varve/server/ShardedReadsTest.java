@@ -145,7 +145,6 @@ class ShardedReadsTest {
 
     @BeforeEach
     void fill() throws IOException {
-        plant(null);
         assertThat(redis("a", "FLUSHALL")).isEqualTo("+OK");
         String[] all = Stream.concat(Stream.of("MSET"), KEYS.stream().flatMap(key -> Stream.of(key, key)))
                 .toArray(String[]::new);
@@ -692,7 +691,7 @@ class ShardedReadsTest {
                 .toList();
     }
 
-    // ---- Planted bugs ----
+    // ---- Prepared keys, locks and raises ----
 
     @Test
     void noReadPassesAPreparedKey() throws Exception {
@@ -704,10 +703,6 @@ class ShardedReadsTest {
             }
             assertThat(redis("a", "GET", "a")).isEqualTo("$1 a");
             assertThat(get("a", "/v1/key?key=b&consistency=stale").status()).isEqualTo(404);
-
-            plant("IGNORES_PREPARED");
-            assertThat(readsOfPrepared()).noneMatch(answer -> answer.contains("write across shards"));
-            plant(null);
         } finally {
             commit(attempt, "b");
         }
@@ -728,7 +723,7 @@ class ShardedReadsTest {
             CompletableFuture<Answer> waiting = async(() -> get(node, "/v1/key?key=b"));
             ShardedCluster.until("the read waits", () -> {
                 synchronized (prepared) {
-                    return !((Set<?>) unchecked(() -> ReadBugs.read(prepared, "waiters"))).isEmpty();
+                    return !((Set<?>) unchecked(() -> ServerInternals.read(prepared, "waiters"))).isEmpty();
                 }
             });
             commit(attempt, "b");
@@ -841,8 +836,6 @@ class ShardedReadsTest {
     @Test
     void aReadThatHasLostALockIsRepeated() throws Exception {
         assertThat(readWhileALockIsLost()).isEqualTo("new prepared");
-        plant("CONFIRMS_NO_LOCK");
-        assertThat(readWhileALockIsLost()).isEqualTo("old prepared");
     }
 
     /** A read locks {@code a}, and waits for {@code z}. The lock of {@code a} ends with its leader, and both change. */
@@ -990,8 +983,6 @@ class ShardedReadsTest {
         for (String node : cluster.nodes()) {
             assertThat(isLastShardBelowAFirstPage(node)).isFalse();
         }
-        plant("RAISES_NO_SHARD");
-        assertThat(isLastShardBelowAFirstPage("a")).isTrue();
     }
 
     /** The first listings may raise shards, and so may a sweep or a clock. So the rounds are repeated. */
@@ -1034,13 +1025,8 @@ class ShardedReadsTest {
 
     // ---- Tools ----
 
-    /** Switches a bug on in all nodes; null for none. */
-    private void plant(@Nullable String name) {
-        cluster.nodes().forEach(node -> ReadBugs.plant(cluster.server(node), name));
-    }
-
     private KeyValueService service(String node) {
-        return ReadBugs.service(cluster.server(node));
+        return ServerInternals.service(cluster.server(node));
     }
 
     private Caller caller(String node) {

@@ -311,9 +311,7 @@ final class ReplicaReads {
             }
         }
         var _ = reads.tasks.inParallel(questions, question -> snapshots.add(ask(caller, brief, question)));
-        if (!reads.has(ShardReads.PlantedBug.CONFIRMS_NO_LOCK)) {
-            awaitStep(locks, locks::confirm);
-        }
+        awaitStep(locks, locks::confirm);
     }
 
     /** Takes a step of some locks, and waits for its end. */

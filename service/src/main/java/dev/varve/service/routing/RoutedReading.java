@@ -145,7 +145,7 @@ final class RoutedReading extends Reading {
     }
 
     private boolean minds() {
-        return !isStale() && !reads.has(ShardReads.PlantedBug.IGNORES_PREPARED);
+        return !isStale();
     }
 
     /** Returns whether a prepared row may have had a key since the {@link #mark}. A stale read does not mind. */

@@ -48,13 +48,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardReads {
 
-    /** Faults that a test can switch on, to show that its checks find them. */
-    enum PlantedBug {
-        IGNORES_PREPARED,
-        CONFIRMS_NO_LOCK,
-        RAISES_NO_SHARD
-    }
-
     final RootRange root;
     final ServedStore served;
     final Shards shards;
@@ -76,9 +69,6 @@ final class ShardReads {
 
     @GuardedBy("this")
     private @Nullable ReadLocks locks;
-
-    /** Set only by tests. */
-    volatile @Nullable PlantedBug bug;
 
     /**
      * Creates the reads of a node.
@@ -238,10 +228,6 @@ final class ShardReads {
 
     LockMemory lockMemory() {
         return LockMemory.ofHeap(shards.environment().heapBytes());
-    }
-
-    boolean has(PlantedBug planted) {
-        return bug == planted;
     }
 
     // ---- Memory and time ----

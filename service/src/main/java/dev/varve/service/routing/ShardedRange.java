@@ -120,7 +120,7 @@ final class ShardedRange implements RangeSnapshots {
             List<List<KeyRange>> taken = shards.subList(0, Math.min(width, shards.size()));
             List<List<KeyRange>> later = shards.subList(taken.size(), shards.size());
             boolean spans = (isFirstPage ? shards : cut(checked, query.asked())).size() > 1;
-            boolean raises = isFirstPage && spans && !reads.has(ShardReads.PlantedBug.RAISES_NO_SHARD);
+            boolean raises = isFirstPage && spans;
             ReadTerms terms = reads.inShards(asked, spans);
             long floor = raises ? recentRevision() : 0;
             try (ShardSnapshots snapshots = new ShardSnapshots(reads)) {

@@ -2,7 +2,6 @@ package dev.varve.sharding.leader;
 
 import dev.varve.commands.ExpiryTime;
 import dev.varve.commands.PendingCommand;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.Role;
 import dev.varve.commands.Sender;
 import dev.varve.commands.ShardSteps;
@@ -198,11 +197,7 @@ final class MergeAttempt implements Role, LockSet.Owner {
 
     private void drain() {
         state = State.DRAINING;
-        if (leader.has(PlantedBug.MERGE_HAS_NO_DRAIN)) {
-            drained(0);
-        } else {
-            target.pull();
-        }
+        target.pull();
     }
 
     // ---- Decide ----

@@ -1,6 +1,5 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.ShardSteps;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
@@ -183,6 +182,6 @@ final class Merges implements MergeOrders {
         return order.begin(() ->
                 order.ifStillLeading(() -> order.answer(leader.descriptor().isRetired()
                         && participant.oldestPrepare() == Long.MAX_VALUE
-                        && (!coordinator.hasDecisions() || leader.has(PlantedBug.DELETION_IGNORES_DECISIONS)))));
+                        && !coordinator.hasDecisions())));
     }
 }

@@ -2,7 +2,6 @@ package dev.varve.sharding.leader;
 
 import dev.varve.commands.ClientSlot;
 import dev.varve.commands.PendingCommand;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.RequestRecord;
 import dev.varve.commands.Role;
 import dev.varve.commands.Sender;
@@ -123,7 +122,7 @@ final class PageWrite implements Role {
 
     /** Returns the keys under which the target looks for a row of the source. The first one is the present one. */
     private List<byte[]> liveKeys(byte[] key) {
-        byte[] present = leader.has(PlantedBug.PAGE_KEEPS_GENERATIONS) ? key : RequestRecord.movedTo(key, generation);
+        byte[] present = RequestRecord.movedTo(key, generation);
         return generation == 0 ? List.of(present) : List.of(present, RequestRecord.movedTo(key, generation - 1));
     }
 

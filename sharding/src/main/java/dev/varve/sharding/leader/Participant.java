@@ -1,7 +1,6 @@
 package dev.varve.sharding.leader;
 
 import dev.varve.commands.PendingCommand;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.Progress;
 import dev.varve.commands.Proposer;
 import dev.varve.commands.ShardSteps;
@@ -218,7 +217,7 @@ final class Participant {
         if (lock != null
                 && lock.id.equals(id)
                 && lock.state == State.HELD
-                && (leader.hasNotExpired(lock.earliestLiveMicros) || leader.has(PlantedBug.LOCK_IGNORES_EXPIRY))) {
+                && leader.hasNotExpired(lock.earliestLiveMicros)) {
             action.accept(lock);
         } else {
             reply(caller, new ShardReply.Lost());

@@ -1,7 +1,6 @@
 package dev.varve.sharding.leader;
 
 import dev.varve.commands.PendingCommand;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.Proposer;
 import dev.varve.commands.RowSweeper;
 import dev.varve.commands.ShardSteps;
@@ -61,9 +60,6 @@ final class ReceivedPieces {
 
     private void take(ShardRequest.Piece piece, Consumer<ShardReply> caller) {
         if (piece.number() <= committed) {
-            if (leader.has(PlantedBug.LATE_PIECE)) {
-                steps.write(piece.rows()::addTo, Long.MAX_VALUE, _ -> {});
-            }
             reply(caller, DONE);
         } else if (piece.number() > committed + 1) {
             reply(caller, new ShardReply.Lost());

@@ -5,7 +5,6 @@ import dev.varve.commands.ExpiryTime;
 import dev.varve.commands.ForeignKeys;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.PendingCommand;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.RangeSet;
 import dev.varve.commands.Role;
 import dev.varve.commands.Run;
@@ -117,10 +116,6 @@ public final class ShardLeader implements ShardHooks {
     /** The latest raise, until it has ended. */
     private @Nullable Raise raise;
 
-    /** Set only by tests. */
-    @Nullable
-    PlantedBug bug;
-
     private ShardLeader(
             int id, ShardSteps steps, ShardCalls calls, Group group, ThreadShare runs, LockBudgets budgets) {
         this.id = id;
@@ -206,7 +201,7 @@ public final class ShardLeader implements ShardHooks {
     /** Readers ask at the same time, and by replicas that are behind. A second raise would pass their floor. */
     private void raise(long floor, Consumer<ShardReply> caller) {
         HeldLock freeze = participant.freeze();
-        if (freeze != null && !has(PlantedBug.RAISE_IGNORES_FREEZE)) { // The merged shard may write below the floor.
+        if (freeze != null) { // The merged shard may write below the floor.
             participant.awaitFinish(freeze, failure -> {
                 if (failure == null) {
                     raise(floor, caller);
@@ -315,9 +310,8 @@ public final class ShardLeader implements ShardHooks {
             Descriptor shard = descriptor;
             if (!shard.isSharded()) {
                 throw new StoreException(StoreException.Kind.INVALID_ARGUMENT, "the cluster has no shards to trim");
-            } else if (!has(PlantedBug.TRIM_IGNORES_INTAKE)) {
-                mergeTarget.requireNoIntake();
             }
+            mergeTarget.requireNoIntake();
             steps.write(
                     frames -> Trim.addTo(frames, shard),
                     Long.MAX_VALUE,
@@ -405,7 +399,7 @@ public final class ShardLeader implements ShardHooks {
     @Override
     public boolean isCopied(byte[] key) {
         KeyRange copied = mergeTarget.copied();
-        return copied != null && copied.contains(key) && !has(PlantedBug.SWEEP_IGNORES_INTAKE);
+        return copied != null && copied.contains(key);
     }
 
     /** Returns the write of a split or merge that is in flight, or null. Nothing is decided meanwhile. */
@@ -421,12 +415,10 @@ public final class ShardLeader implements ShardHooks {
         if (refusal != null) {
             steps.refuse(pending, refusal);
             return false;
-        } else if (has(PlantedBug.PUT_FOLLOWS_SPLIT) && pending.isQueued() && role == null && pending.isPlain()) {
-            return true;
         } else if (splitting != null) {
             steps.awaitEnd(pending, splitting);
             return false;
-        } else if (freeze != null && pending != freeze.holder && !has(PlantedBug.COMMAND_IGNORES_FREEZE)) {
+        } else if (freeze != null && pending != freeze.holder) {
             awaitThaw(pending, freeze);
             return false;
         } else if (descriptor.isRetired() && !logsTime(pending.command())) {
@@ -579,10 +571,6 @@ public final class ShardLeader implements ShardHooks {
         String message = invariant + ", in shard " + id + ": " + attempt;
         steps.state().witness().broken(message);
         return message;
-    }
-
-    boolean has(PlantedBug planted) {
-        return bug == planted;
     }
 
     /** Lets a lock pin the expiry time after one of its runs, so that its further reads judge deadlines alike. */

@@ -2,7 +2,6 @@ package dev.varve.sharding.leader;
 
 import dev.varve.commands.Outcome;
 import dev.varve.commands.PendingCommand;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.Role;
 import dev.varve.commands.Sender;
 import dev.varve.commands.ShardSteps;
@@ -38,7 +37,7 @@ final class Split implements Role {
         this.steps = leader.steps;
         this.parent = parent;
         this.beganNanos = steps.state().nanos();
-        Write lock = leader.has(PlantedBug.SPLIT_IGNORES_LOCKS) ? new Write() : new Write().deleteRange(KeyRange.all());
+        Write lock = new Write().deleteRange(KeyRange.all());
         this.command = steps.command(lock.command(Sender.SYSTEM), callback);
     }
 

@@ -4,7 +4,6 @@ import static dev.varve.sharding.leader.SimulatedShards.bytes;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.RequestRecord;
 import dev.varve.commands.Sender;
@@ -45,22 +44,12 @@ final class SimulatedMerges {
 
     /** The faults that a test can plant, each with a part of the violation that must show it. */
     enum MergeBug {
-        MERGE_HAS_NO_DRAIN(PlantedBug.MERGE_HAS_NO_DRAIN, "a shard has other keys"),
-        PAGE_HAS_NO_ORIGINS(null, "a shard has other keys"),
-        PAGE_KEEPS_THE_GENERATIONS_OF_THE_SOURCE(PlantedBug.PAGE_KEEPS_GENERATIONS, "a repeated request"),
-        PAGE_HAS_A_FOREIGN_DEADLINE_ROW(null, "a shard lacks a deadline row"),
-        SWEEP_DELETES_COPIED_ROWS(PlantedBug.SWEEP_IGNORES_INTAKE, "a shard has other rows"),
-        SWEEP_DELETES_COPIED_DEADLINES(PlantedBug.SWEEP_IGNORES_INTAKE, "a shard lacks a deadline row"),
-        LATE_TRIM_DELETES_THE_COPY(PlantedBug.TRIM_IGNORES_INTAKE, "a shard has other keys"),
-        FROZEN_SOURCE_RUNS_A_SCRIPT(PlantedBug.COMMAND_IGNORES_FREEZE, "a merged shard lacks a request row"),
-        FROZEN_SOURCE_IS_RAISED(PlantedBug.RAISE_IGNORES_FREEZE, "a write lies below a raise"),
-        SHARD_IS_DELETED_WITH_A_DECISION(PlantedBug.DELETION_IGNORES_DECISIONS, "the source of a merge has kept");
+        PAGE_HAS_NO_ORIGINS("a shard has other keys"),
+        PAGE_HAS_A_FOREIGN_DEADLINE_ROW("a shard lacks a deadline row");
 
-        final @Nullable PlantedBug inLeader;
         final String violation;
 
-        MergeBug(@Nullable PlantedBug inLeader, String violation) {
-            this.inLeader = inLeader;
+        MergeBug(String violation) {
             this.violation = violation;
         }
     }
@@ -95,7 +84,6 @@ final class SimulatedMerges {
         this.pages = new SimulatedPages(cluster, bug);
         this.model = new MergeModel(cluster);
         this.node = cluster.new Node();
-        cluster.planted = bug == null ? null : bug.inLeader;
         cluster.mergeHost = pages;
         cluster.dropped = (_, request) -> cluster.nanos < silentToNanos
                 && (request instanceof ShardRequest.Finish || request instanceof ShardRequest.Ask);

@@ -4,7 +4,6 @@ import static dev.varve.sharding.leader.SimulatedShards.bytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.commands.Outcome;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.RowSweeper;
 import dev.varve.commands.Sender;
 import dev.varve.commands.SequencerInternals;
@@ -124,9 +123,8 @@ final class SimulatedPieces {
         return rows;
     }
 
-    SimulatedPieces(long seed, @Nullable PlantedBug bug) {
+    SimulatedPieces(long seed) {
         cluster = new SimulatedShards(seed, null).splitAt("d", "h");
-        replicas(cluster).forEach(replica -> replica.leader.bug = bug);
         cluster.dropped = this::disturb;
     }
 

@@ -70,9 +70,8 @@ final class SimulatedReplica implements ShardLeader.Group {
         equip();
     }
 
-    /** Gives the leader the planted bug and the pages of merges. */
+    /** Gives the leader the pages of merges. */
     void equip() {
-        leader.bug = cluster.bug == null ? cluster.planted : cluster.bug.inLeader;
         if (cluster.mergeHost != null) {
             leader.mergeThrough(cluster.mergeHost);
         }

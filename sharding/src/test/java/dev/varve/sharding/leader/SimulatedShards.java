@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.SequencerMemory;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
@@ -54,10 +53,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedShards {
 
-    /** The faults that a test can plant, in the leaders or in what surrounds them. */
+    /** The faults that a test can plant, in what surrounds the leaders. */
     enum Bug {
         PREPARE_IGNORES_A_LOST_LOCK,
-        PREPARE_IGNORES_AN_EXPIRY(PlantedBug.LOCK_IGNORES_EXPIRY),
         PREPARE_IS_SKIPPED_WITHOUT_CHANGES,
         RESUME_FORGETS_PREPARED_LOCKS,
         HOME_ABORTS_AFTER_AN_UNKNOWN_OUTCOME,
@@ -74,19 +72,7 @@ final class SimulatedShards {
         ROUND_TWO_HAS_NO_READ_INDEX,
         DECISION_HAS_NO_FLOOR,
         FINISH_HAS_NO_FLOOR,
-        SETTLED_REVISION_PASSES_A_PREPARE,
-        SPLIT_IGNORES_LOCKS(PlantedBug.SPLIT_IGNORES_LOCKS),
-        PLAIN_PUT_FOLLOWS_A_SPLIT(PlantedBug.PUT_FOLLOWS_SPLIT);
-
-        final @Nullable PlantedBug inLeader;
-
-        Bug() {
-            this(null);
-        }
-
-        Bug(@Nullable PlantedBug inLeader) {
-            this.inLeader = inLeader;
-        }
+        SETTLED_REVISION_PASSES_A_PREPARE
     }
 
     static final Function<WriteBatch, FrameEncoder> ENCODER = encoder();
@@ -144,10 +130,6 @@ final class SimulatedShards {
 
     /** The id of the next new shard. */
     int nextShard = 1;
-
-    /** What the replicas get when they are {@linkplain SimulatedReplica#equip equipped}, unless there is a bug. */
-    @Nullable
-    PlantedBug planted;
 
     @Nullable
     MergeHost mergeHost;

@@ -3,7 +3,6 @@ package dev.varve.sharding.leader;
 import static dev.varve.sharding.leader.SimulatedShards.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.PlantedBug;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.PreparedRow;
@@ -176,7 +175,7 @@ class SpanningSimulationTest {
     void aCollectionInPiecesArrivesWhole() {
         long[] counts = {0, 0, 0};
         Seeds.forEach(getClass(), "aCollectionInPiecesArrivesWhole", Seeds.count(100), seed -> {
-            SimulatedPieces simulation = new SimulatedPieces(seed, null);
+            SimulatedPieces simulation = new SimulatedPieces(seed);
             List<String> violations = simulation.run();
             simulation.groups().forEach(group -> Simulation.checkAtRest(group, violations));
             assertThat(violations).isEmpty();
@@ -187,15 +186,6 @@ class SpanningSimulationTest {
 
         assertThat(counts[0]).as("steps that succeed").isGreaterThan(counts[1]);
         assertThat(counts[2]).as("pieces").isGreaterThan(counts[0]);
-    }
-
-    @Test
-    void aLatePieceThatIsWrittenIsFound() {
-        assertThat(LongStream.rangeClosed(1, SEEDS_FOR_A_BUG)
-                        .anyMatch(seed -> new SimulatedPieces(seed, PlantedBug.LATE_PIECE)
-                                .run()
-                                .contains("the collection has wrong rows")))
-                .isTrue();
     }
 
     @Test
