@@ -15,9 +15,4 @@ import java.util.concurrent.Executor;
  * @param events records the events of the node
  */
 public record ClusterStart(
-        NodeHost host,
-        ServerOptions options,
-        Environment environment,
-        Executor reads,
-        Executor waits,
-        Events events) {}
+        NodeHost host, ServerOptions options, Environment environment, Executor reads, Executor waits, Events events) {}

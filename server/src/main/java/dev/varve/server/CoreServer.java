@@ -1,12 +1,12 @@
 package dev.varve.server;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.node.ClusterNode;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.server.http.HttpListener;

@@ -2,8 +2,6 @@ package dev.varve.server;
 
 import dev.varve.service.keys.KeyValueService;
 import java.lang.reflect.Field;
-import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
 
 /** Reaches the private parts of a running server. */
 final class ServerInternals {

@@ -175,7 +175,9 @@ class ShardOutageTest {
             cluster.delay("c", 60);
             cluster.start("c");
             cluster.awaitReady("c");
-            until("a reaches c", () -> cluster.host("a").nodeHost().members().reachable().contains("c"));
+            until(
+                    "a reaches c",
+                    () -> cluster.host("a").nodeHost().members().reachable().contains("c"));
             assertThat(allAnswer()).isTrue();
             cluster.thaw();
         }

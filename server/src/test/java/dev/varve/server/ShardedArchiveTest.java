@@ -96,8 +96,8 @@ class ShardedArchiveTest {
         change("a", "POST /v1/shards/merge?shard=" + lower + "&with=" + upper, "");
         change("a", "POST /v1/shards/balancer?paused=true&rest=1", "");
         awaitKept();
-        ShardView retired = ShardParts.view(Objects.requireNonNull(
-                        cluster.host(cluster.leader(lower)).replica(lower)));
+        ShardView retired = ShardParts.view(
+                Objects.requireNonNull(cluster.host(cluster.leader(lower)).replica(lower)));
         long merge = retired.mergeRevision(
                 Objects.requireNonNull(retired.descriptor().mergedInto()));
 

@@ -427,7 +427,8 @@ class ShardedMergeFeedsTest {
         for (int heartbeats = 0; heartbeats < 14; heartbeats++) {
             assertThat(all.getFirst().watch.line()).doesNotContain("\"end\"");
         }
-        assertThat(ShardParts.view(leader(job.shard())).descriptor().isRetired()).isFalse();
+        assertThat(ShardParts.view(leader(job.shard())).descriptor().isRetired())
+                .isFalse();
         healed.set(true);
 
         await(job, Job.Step.DONE);

@@ -236,7 +236,10 @@ class ShardedReadsTest {
             }
         };
         String leader = cluster.leader(shard);
-        cluster.host(node).nodeHost().transport(shard).call(leader, MessageIds.SHARD_READ, question.bytes(), 5000, callback);
+        cluster.host(node)
+                .nodeHost()
+                .transport(shard)
+                .call(leader, MessageIds.SHARD_READ, question.bytes(), 5000, callback);
         return isLent.join();
     }
 
@@ -715,7 +718,8 @@ class ShardedReadsTest {
     void aReadThatHasWaitedAnswersWithARevisionThatHasItsKey() {
         int shard = cluster.shardOf("b");
         String node = cluster.leader(shard);
-        PreparedKeys prepared = ShardParts.view(Objects.requireNonNull(cluster.host(node).replica(shard)))
+        PreparedKeys prepared = ShardParts.view(
+                        Objects.requireNonNull(cluster.host(node).replica(shard)))
                 .prepared();
         AttemptId holdsSettledRevisionBack = prepare("c");
         try {

@@ -228,7 +228,8 @@ final class LeaderCalls implements ShardCalls {
         ShardReplica local = host.replica(shard);
         if (leader != null && !leader.equals(host.node())) {
             // The envelope of shard 0 would address the node, and not the root.
-            RaftTransport transport = local == null || shard != 0 ? host.nodeHost().transport(shard) : local.transport();
+            RaftTransport transport =
+                    local == null || shard != 0 ? host.nodeHost().transport(shard) : local.transport();
             if (checked != null) {
                 send(transport, leader, request, MessageIds.SHARD_SCAN, ShardCodec.encode(checked), reply);
             } else {

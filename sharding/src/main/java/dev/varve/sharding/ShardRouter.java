@@ -123,7 +123,8 @@ public final class ShardRouter {
         replica.requests().router().handOverTo(new Successor(Descriptor.ROOT));
         root = new Root(replica, ValueLimits.of(replica.store().options()).writeBytesMax());
         lanes.forEach((shard, lane) -> {
-            if (!lane.transport.equals(host.nodeHost().transport(shard)) && lanes.remove(shard, lane)) { // A node was rebuilt.
+            if (!lane.transport.equals(host.nodeHost().transport(shard))
+                    && lanes.remove(shard, lane)) { // A node was rebuilt.
                 leaders.clear();
                 lane.close();
             }
@@ -179,7 +180,8 @@ public final class ShardRouter {
         if (rootLeader == null) {
             submitNow(command, deadlineNanos, callback);
         } else {
-            host.nodeHost().turns()
+            host.nodeHost()
+                    .turns()
                     .inClusterTurn(
                             rootLeader,
                             command.sender().tenant(),

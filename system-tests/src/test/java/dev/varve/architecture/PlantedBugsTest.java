@@ -24,7 +24,9 @@ class PlantedBugsTest {
 
     static List<Path> patches() throws IOException {
         try (Stream<Path> files = Files.list(Path.of("planted-bugs"))) {
-            return files.filter(file -> file.toString().endsWith(".patch")).sorted().toList();
+            return files.filter(file -> file.toString().endsWith(".patch"))
+                    .sorted()
+                    .toList();
         }
     }
 

@@ -7,7 +7,6 @@ import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
-import dev.varve.sharding.protocol.ShardView;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.SavedStore;
 import dev.varve.storage.engine.StateMachine;

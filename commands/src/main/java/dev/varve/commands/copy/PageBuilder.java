@@ -3,12 +3,8 @@ package dev.varve.commands.copy;
 import dev.varve.commands.RequestRecord;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Intake.Position;
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.commands.shards.Slice;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.Store;
-import dev.varve.storage.engine.AppliedWrites;
-import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameCursor;
@@ -27,7 +23,6 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
-import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -187,14 +182,13 @@ public final class PageBuilder {
     }
 
     /** Adds the entries of a store after a cursor, as of a registered revision. Returns the next cursor. */
-    public byte[] scan(StateMachine state, byte[] cursor, long revision, IntConsumer reserve)
-            throws IOException {
+    public byte[] scan(StateMachine state, byte[] cursor, long revision, IntConsumer reserve) throws IOException {
         for (KeyRange section : unscanned(cursor, state.log().clock().steadyMicros())) {
             try (RangeReader items = state.range(section.start(), section.end(), true, revision)) {
                 for (RangeItem item = next(items, reserve); item != null; item = next(items, reserve)) {
                     IndexEntry entry = item.entry();
-                    Change put = new Change(
-                            item.value(), entry.deadlineMicros(), entry.marks(), entry.reportedRevision());
+                    Change put =
+                            new Change(item.value(), entry.deadlineMicros(), entry.marks(), entry.reportedRevision());
                     if (!addEntry(item.indexKey(), put)) {
                         return item.indexKey();
                     } else if (isFull()) {

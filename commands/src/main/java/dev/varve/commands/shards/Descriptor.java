@@ -1,15 +1,15 @@
 package dev.varve.commands.shards;
 
-import java.io.IOException;
-import dev.varve.storage.engine.StateMachine;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -26,7 +26,8 @@ public sealed interface SettingChange {
      *
      * @param condition what must hold for the user's row: one of the constants, or its revision
      */
-    record Put(String name, boolean disabled, List<Right> rights, long condition, Guard guard) implements SettingChange {
+    record Put(String name, boolean disabled, List<Right> rights, long condition, Guard guard)
+            implements SettingChange {
 
         /** The change needs no condition. */
         public static final long ALWAYS = -1;

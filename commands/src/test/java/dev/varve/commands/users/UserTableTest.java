@@ -197,8 +197,8 @@ class UserTableTest {
                 .mapToObj(i -> user("u" + i))
                 .toList();
         UserTable full = new UserTable(1, many);
-        SettingChange.Put put =
-                new SettingChange.Put("one-more", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
+        SettingChange.Put put = new SettingChange.Put(
+                "one-more", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
         assertThat(UserDecision.of(put, full, NOW).refusal()).isEqualTo(UserDecision.Refusal.INVALID);
         assertThat(UserDecision.of(put, new UserTable(1, many.subList(1, many.size())), NOW)
                         .refusal())

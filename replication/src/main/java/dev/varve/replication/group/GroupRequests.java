@@ -15,7 +15,6 @@ import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Replica;
@@ -75,7 +74,6 @@ public final class GroupRequests {
     private final WaitingRoom room;
     private final CommandRouter router;
     private final ForwardedCommands forwarded;
-
 
     /** The leader before the current one. Used by one event of Raft after the other. */
     private @Nullable String lastLeader;

@@ -375,7 +375,8 @@ public final class ClusterNode implements ServedStore {
 
     @Override
     public boolean isCatchingUp() {
-        return replica.members().isCatchingUp(host.groups()::knowsLeader) || host.groups().isCatchingUp();
+        return replica.members().isCatchingUp(host.groups()::knowsLeader)
+                || host.groups().isCatchingUp();
     }
 
     @Override

@@ -1,7 +1,6 @@
 package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.levels.ValueLimitRaising;
 import dev.varve.replication.messages.MessageIds;
@@ -12,33 +11,18 @@ import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Timers;
-import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
-import dev.varve.storage.io.IoErrors;
-import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.function.BiFunction;
-import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
-import java.util.function.IntConsumer;
-import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.IntSupplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The parts of a {@link ClusterNode} that outlast its replicas and its port: the calls to other nodes, the handlers for

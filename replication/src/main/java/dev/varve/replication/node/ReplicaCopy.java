@@ -36,7 +36,8 @@ public record ReplicaCopy(
      * @param replica may be closed; null if the store has not been opened
      * @param writes false to only check that the copy fits
      */
-    public static @Nullable ReplicaCopy of(NodeParts node, int shard, @Nullable ReplicatedStore replica, boolean writes) {
+    public static @Nullable ReplicaCopy of(
+            NodeParts node, int shard, @Nullable ReplicatedStore replica, boolean writes) {
         SavedCopy.End end = end(replica);
         String name = name(shard);
         try {

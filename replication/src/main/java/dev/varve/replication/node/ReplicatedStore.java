@@ -22,7 +22,6 @@ import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.LogSpace;
 import dev.varve.replication.members.MemberRegister;
-import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
 import dev.varve.replication.raft.Transfers;
@@ -43,7 +42,6 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoredKeys;
-import dev.varve.storage.engine.NewEpoch;
 import dev.varve.storage.files.IncomingState;
 import dev.varve.storage.files.ShippedState;
 import dev.varve.storage.format.FrameEncoder;
@@ -52,7 +50,6 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogState;
-import dev.varve.storage.maintenance.StateSizes;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -120,7 +117,8 @@ public abstract class ReplicatedStore implements ShardReplica {
      * @param http returns the node's address for clients; empty if it is unknown, or of no concern to the group
      * @param hindrance returns why the replica should not lead now, or empty
      */
-    public record Role(Supplier<Users> users, LongSupplier usersRevision, Supplier<String> http, Supplier<String> hindrance) {}
+    public record Role(
+            Supplier<Users> users, LongSupplier usersRevision, Supplier<String> http, Supplier<String> hindrance) {}
 
     /**
      * Creates a replica, which votes and follows from now on; {@link #begin} must follow. It owns the store and the

@@ -1,6 +1,5 @@
 package dev.varve.replication.reconfiguration;
 
-import java.util.function.Function;
 import dev.varve.commands.CommandRights;
 import dev.varve.commands.Sender;
 import dev.varve.commands.sharing.Tenant;
@@ -35,6 +34,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -348,9 +348,7 @@ public final class Membership {
     }
 
     private @Nullable String replicasOn(String node) {
-        List<String> there = shardsOn.apply(node).stream()
-                .map(String::valueOf)
-                .toList();
+        List<String> there = shardsOn.apply(node).stream().map(String::valueOf).toList();
         return there.isEmpty()
                 ? null
                 : "'" + node + "' has replicas of these shards: " + String.join(", ", there)

@@ -204,9 +204,7 @@ public final class FallbackKeys implements StoredKeys {
         byte[] key = RowKeys.key(Descriptor.start(range));
         List<Fetched> head = page(Frames.USER, KeyRange.closed(key, key), Order.ASCENDING, page.revision(), damage)
                 .entries();
-        boolean isUnchanged = !head.isEmpty()
-                && !isNewer(head.getFirst())
-                && shard.owns(key);
+        boolean isUnchanged = !head.isEmpty() && !isNewer(head.getFirst()) && shard.owns(key);
         return part -> isUnchanged || part.isEmpty();
     }
 

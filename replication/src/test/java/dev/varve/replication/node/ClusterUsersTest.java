@@ -7,8 +7,8 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
 import dev.varve.commands.users.SettingChange;
+import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserDecision;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
@@ -73,7 +73,10 @@ class ClusterUsersTest {
     }
 
     private static void put(ServedStore node, String name, Right... rights) throws Exception {
-        make(node, new SettingChange.Put(name, false, List.of(rights), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
+        make(
+                node,
+                new SettingChange.Put(
+                        name, false, List.of(rights), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
         if (!name.equals(User.ANONYMOUS)) {
             make(node, new SettingChange.AddSecret(name, SECRET, new byte[32], 0));
         }
@@ -179,8 +182,8 @@ class ClusterUsersTest {
             // An older node sends no user, which stands for anonymous.
             assertThat(write(follower, "k", User.ANONYMOUS).get()).isEqualTo(StoreException.Kind.NOT_ALLOWED);
             assertThat(write(follower, "k", User.ADMIN_SECRET).get()).isInstanceOf(Long.class);
-            SettingChange put =
-                    new SettingChange.Put("x", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
+            SettingChange put = new SettingChange.Put(
+                    "x", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
             assertThat(change(follower, put, sender("app", 0)).failure())
                     .extracting(StoreException::kind)
                     .isEqualTo(StoreException.Kind.NOT_ALLOWED);
@@ -226,7 +229,8 @@ class ClusterUsersTest {
         make(follower, new SettingChange.RemoveSecret("web", 2, SettingChange.Guard.ANY_ADMIN));
 
         assertThat(write(follower, "k", sender("web", 0)).get()).isInstanceOf(Long.class);
-        SettingChange put = new SettingChange.Put("x", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
+        SettingChange put =
+                new SettingChange.Put("x", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.ANY_ADMIN);
         for (long id : new long[] {1, 2}) {
             Sender lagging = new Sender("web", 0, id);
             assertThat(write(follower, "k", lagging).get()).isEqualTo(StoreException.Kind.UNAUTHENTICATED);
@@ -261,8 +265,8 @@ class ClusterUsersTest {
     void aNodeThatStartsAloneKnowsWhatItLacks() throws Exception {
         try (InProcessCluster cluster = new InProcessCluster()) {
             put(cluster.node("n1"), "ann", Right.ALL);
-            SettingChange closing =
-                    new SettingChange.Put(User.ANONYMOUS, false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
+            SettingChange closing = new SettingChange.Put(
+                    User.ANONYMOUS, false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
             UserDecision closed =
                     UserDecision.of(closing, cluster.node("n1").users().known().table(), 0);
             cluster.stopAll();

@@ -149,7 +149,8 @@ public final class InProcessCluster implements AutoCloseable {
             Consumer<Environment> prepare,
             Consumer<SimulatedFileSystem> disk,
             int electionMillis,
-            int maxLevel, Consumer<NodeHost> install)
+            int maxLevel,
+            Consumer<NodeHost> install)
             throws Exception {
         LATEST.set(this);
         this.install = install;
@@ -168,7 +169,13 @@ public final class InProcessCluster implements AutoCloseable {
     /** Starts a cluster whose nodes allow only the base level. */
     static InProcessCluster atBaseLevel() throws Exception {
         return new InProcessCluster(
-                RETENTION_BYTES, null, _ -> {}, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, ClusterLevel.BASE, _ -> {});
+                RETENTION_BYTES,
+                null,
+                _ -> {},
+                _ -> {},
+                ClusterOptions.ELECTION_MILLIS_DEFAULT,
+                ClusterLevel.BASE,
+                _ -> {});
     }
 
     /** Grows a cluster from a store that has a key as its own value. Its nodes allow no rise, and are not ready. */
@@ -178,7 +185,8 @@ public final class InProcessCluster implements AutoCloseable {
                 store.put(key, key);
             }
         };
-        return new InProcessCluster(RETENTION_BYTES, null, prepare, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, 0, _ -> {});
+        return new InProcessCluster(
+                RETENTION_BYTES, null, prepare, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, 0, _ -> {});
     }
 
     /** Starts a cluster whose disks have this size. */
@@ -208,7 +216,13 @@ public final class InProcessCluster implements AutoCloseable {
     /** Starts a cluster, and passes each node that starts to a feature. */
     public static InProcessCluster with(Consumer<NodeHost> install) throws Exception {
         return new InProcessCluster(
-                RETENTION_BYTES, null, _ -> {}, _ -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, ClusterLevel.HIGHEST, install);
+                RETENTION_BYTES,
+                null,
+                _ -> {},
+                _ -> {},
+                ClusterOptions.ELECTION_MILLIS_DEFAULT,
+                ClusterLevel.HIGHEST,
+                install);
     }
 
     /** Like {@link #with}, for a {@linkplain #calm calm} cluster that keeps so much log. */

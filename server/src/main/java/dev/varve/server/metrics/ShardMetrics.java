@@ -101,8 +101,7 @@ public final class ShardMetrics {
                         "varve_spanning_commands",
                         "Writes over several shards that this node coordinates now.",
                         running.stream()
-                                .flatMap(replica ->
-                                        Stream.ofNullable(ShardParts.leader(replica)))
+                                .flatMap(replica -> Stream.ofNullable(ShardParts.leader(replica)))
                                 .mapToLong(ShardLeader::spanningCommands)
                                 .sum()),
                 Snapshots.gauge(
@@ -192,8 +191,8 @@ public final class ShardMetrics {
                         "Bytes that the running merges have copied into the shards that this node leads.",
                         shards.host().replicas().stream()
                                 .filter(replica -> replica.leadingTerm() != 0)
-                                .flatMap(replica ->
-                                        Stream.ofNullable(ShardParts.view(replica).intake()))
+                                .flatMap(replica -> Stream.ofNullable(
+                                        ShardParts.view(replica).intake()))
                                 .mapToLong(Intake::copiedBytes)
                                 .sum()),
                 Snapshots.gauge(

@@ -1,10 +1,10 @@
 package dev.varve.service.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.Consistency;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ReplicaComparison;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.reconfiguration.MemberChange;

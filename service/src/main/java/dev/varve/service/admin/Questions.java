@@ -1,10 +1,10 @@
 package dev.varve.service.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;

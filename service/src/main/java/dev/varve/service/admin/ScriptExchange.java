@@ -1,12 +1,12 @@
 package dev.varve.service.admin;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.script.Script;
 import dev.varve.redis.script.SharedScripts;
 import dev.varve.redis.script.SharedScripts.Offer;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;

@@ -2,8 +2,8 @@ package dev.varve.service.admin;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
 import dev.varve.commands.users.SettingChange;
+import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.NewSecret;

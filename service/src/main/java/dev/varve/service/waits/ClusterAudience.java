@@ -1,6 +1,5 @@
 package dev.varve.service.waits;
 
-import dev.varve.replication.node.NodeHost;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ChannelRights;
@@ -9,6 +8,7 @@ import dev.varve.redis.Origin;
 import dev.varve.redis.Publication;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.ReadPool;

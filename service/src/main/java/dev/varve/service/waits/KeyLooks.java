@@ -287,8 +287,9 @@ final class KeyLooks {
         long deadlineNanos = shards().peers().in(FeedRpc.WAIT_MILLIS_MAX / 2).nanos();
         Tasks.await(done -> replica.awaitRevision(question.revision, deadlineNanos, done));
         CompletableFuture<Empty> finished = new CompletableFuture<>();
-        Runnable cancel =
-                ShardParts.view(replica).prepared().await(prepared(replica, question), () -> finished.complete(Empty.EMPTY));
+        Runnable cancel = ShardParts.view(replica)
+                .prepared()
+                .await(prepared(replica, question), () -> finished.complete(Empty.EMPTY));
         if (!shards().peers().in(FeedRpc.WAIT_MILLIS_MAX).await(finished)) {
             cancel.run();
             throw new Refusal();

@@ -12,8 +12,8 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
 import dev.varve.commands.users.SettingChange;
+import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.UserStatus;
 import dev.varve.replication.node.Replica;
@@ -384,8 +384,8 @@ class KeyValueServiceTest {
     }
 
     private UserOutcome changeUser(String name, Right... rights) {
-        return changeUser(
-                new SettingChange.Put(name, false, List.of(rights), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
+        return changeUser(new SettingChange.Put(
+                name, false, List.of(rights), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
     }
 
     private UserOutcome changeUser(SettingChange change) {
@@ -426,8 +426,8 @@ class KeyValueServiceTest {
 
     @Test
     void aFormerAdministratorIsRefusedByANodeThatLagsBehind() {
-        SettingChange.Put admin =
-                new SettingChange.Put("ann", false, List.of(Right.ALL), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
+        SettingChange.Put admin = new SettingChange.Put(
+                "ann", false, List.of(Right.ALL), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
         String secret = Secret.generate(new Random(1));
         changeUser(admin);
         changeUser(new SettingChange.AddSecret("ann", Secret.id(secret), Secret.hash(secret), 0));

@@ -12,7 +12,6 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.KnownShards;
-import dev.varve.sharding.protocol.ShardView;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.StoreException;
@@ -51,8 +50,7 @@ final class DescriptorSearch {
     /** Waits for the answers. */
     Found ask(Collection<String> nodes, int shard) {
         Peers peers = host.peers();
-        Peers.Answers<List<Descriptor>> answers =
-                peers.all(nodes, NodeHost.NODE, CALL, shard, peers.in(ANSWER_MILLIS));
+        Peers.Answers<List<Descriptor>> answers = peers.all(nodes, NodeHost.NODE, CALL, shard, peers.in(ANSWER_MILLIS));
         List<Descriptor> seen =
                 answers.values().values().stream().flatMap(List::stream).toList();
         return new Found(new KnownShards(keeper.catalogue(), seen), answers.failures());

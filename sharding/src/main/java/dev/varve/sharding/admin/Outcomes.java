@@ -149,8 +149,8 @@ final class Outcomes {
         }
         Question question = new Question.Decisions(best.descriptor().id());
         try {
-            return Decision.read(new BodyReader(peers.call(
-                    best.node(), NodeHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))));
+            return Decision.read(new BodyReader(
+                    peers.call(best.node(), NodeHost.NODE, Recovery.CALL, question, peers.in(Recovery.ANSWER_MILLIS))));
         } catch (StoreException e) {
             if (e.kind() != Kind.IO && e.kind() != Kind.CORRUPTION) {
                 throw unanswered(best.node(), e);

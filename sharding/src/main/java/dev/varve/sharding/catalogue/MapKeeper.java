@@ -73,7 +73,9 @@ public final class MapKeeper implements ShardPlaces {
 
             @Override
             public void ended(ShardReplica replica) {
-                if (replica.shard() != Descriptor.ROOT && ShardParts.view(replica).trouble() == null && isUndone(replica)) {
+                if (replica.shard() != Descriptor.ROOT
+                        && ShardParts.view(replica).trouble() == null
+                        && isUndone(replica)) {
                     forget(ShardParts.view(replica).descriptor());
                 }
             }

@@ -103,8 +103,8 @@ final class BalancerRun {
      */
     void round(Picture picture, boolean changesVote) {
         List<Catalogue.Change> removed = jobs.catalogue().drained().stream()
-                .filter(node ->
-                        !picture.nodes().contains(node) && host.nodeHost().members().isRemoved(node))
+                .filter(node -> !picture.nodes().contains(node)
+                        && host.nodeHost().members().isRemoved(node))
                 .<Catalogue.Change>map(node -> new Catalogue.Drained(node, false))
                 .toList();
         if (!removed.isEmpty()) { // A later node may have the same name.
@@ -122,8 +122,8 @@ final class BalancerRun {
         Job ofRoot = catalogue.jobOf(Descriptor.ROOT);
         if (isDue && root != null && ofRoot == null && catalogue.isEnabled()) {
             boolean rootChanges = changesVote || host.nodeHost().members().admitsNode();
-            ClusterPicture cluster =
-                    memory.picture(catalogue, picture, root, rootChanges, host.nodeHost().members()::staysLearner);
+            ClusterPicture cluster = memory.picture(
+                    catalogue, picture, root, rootChanges, host.nodeHost().members()::staysLearner);
             jobs.giveWay(Places.inTheWay(cluster));
             plan(cluster, watch.trends(cluster, catalogue, now), picture);
             planned = jobs.catalogue();
@@ -185,8 +185,8 @@ final class BalancerRun {
             }
             case Plan.Vote vote -> {
                 voteNode = vote.node();
-                voteChange =
-                        logged(step, Tasks.future(done -> host.nodeHost().members().setVote(vote.node(), vote.votes(), done)));
+                voteChange = logged(
+                        step, Tasks.future(done -> host.nodeHost().members().setVote(vote.node(), vote.votes(), done)));
             }
         }
         return List.of();

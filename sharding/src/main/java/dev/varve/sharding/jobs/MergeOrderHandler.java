@@ -53,8 +53,9 @@ final class MergeOrderHandler {
         if (merge == null) {
             throw needed("one of its replicas has not applied the merge");
         }
-        String repository =
-                archivers == null ? null : archivers.lacking(ShardParts.view(replica).mergeRevision(merge));
+        String repository = archivers == null
+                ? null
+                : archivers.lacking(ShardParts.view(replica).mergeRevision(merge));
         if (repository != null) {
             throw needed("the archiver of " + repository + " has not reached the merge");
         } else if (replica.store().state().isHeldByBackup()) {

@@ -10,7 +10,6 @@ import dev.varve.sharding.balance.LoadReport;
 import dev.varve.sharding.balance.Observer;
 import dev.varve.sharding.balance.Trends;
 import dev.varve.sharding.catalogue.Catalogue;
-import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.List;

@@ -12,7 +12,6 @@ import dev.varve.commands.copy.PageBuilder.Change;
 import dev.varve.commands.shards.Slice;
 import dev.varve.storage.Entry;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;

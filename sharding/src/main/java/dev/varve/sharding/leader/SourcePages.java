@@ -13,13 +13,9 @@ import dev.varve.storage.Store;
 import dev.varve.storage.engine.AppliedWrites;
 import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.index.IndexEntry;
-import dev.varve.storage.versions.RangeItem;
-import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the pages of a merge from one replica of the source. A page first has the log after the target's position. If

@@ -2,7 +2,6 @@ package dev.varve.sharding.replicas;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.PreparedRow;
-import dev.varve.sharding.protocol.ShardView;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StagedStore;

@@ -15,7 +15,6 @@ import dev.varve.replication.node.ReplicatedStore;
 import dev.varve.replication.node.RootReplica;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.leader.ShardLeader;
-import dev.varve.sharding.protocol.ShardView;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;

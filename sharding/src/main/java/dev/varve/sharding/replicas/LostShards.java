@@ -5,7 +5,6 @@ import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Trim;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.RootReplica;
-import dev.varve.sharding.protocol.ShardView;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.StagedStore;

@@ -1,71 +1,15 @@
 package dev.varve.sharding.replicas;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Command;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.OverdueKeys;
-import dev.varve.commands.SequencerStats;
-import dev.varve.commands.SystemRows;
-import dev.varve.commands.collections.StoredCounts;
-import dev.varve.commands.operations.NodeLimits;
-import dev.varve.commands.operations.Times;
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.Users;
-import dev.varve.replication.group.AppliedQuestions;
-import dev.varve.replication.group.FollowerDebts;
-import dev.varve.replication.group.GroupRequests;
-import dev.varve.replication.group.GroupWaits;
-import dev.varve.replication.group.RaftProposer;
-import dev.varve.replication.members.ClusterOptions;
-import dev.varve.replication.members.ClusterView;
-import dev.varve.replication.members.LogSpace;
-import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ReplicatedStore;
 import dev.varve.replication.raft.MemberStatus;
-import dev.varve.replication.raft.ReplicaNode;
-import dev.varve.replication.raft.ReplicaOptions;
-import dev.varve.replication.raft.Transfers;
-import dev.varve.replication.repair.FallbackKeys;
-import dev.varve.replication.repair.PeerRows;
-import dev.varve.replication.repair.ReplicaDigests;
-import dev.varve.replication.repair.ReplicaRepair;
-import dev.varve.replication.repair.RevisionWaits;
-import dev.varve.replication.repair.SharedSnapshots;
-import dev.varve.replication.transfer.ByteRate;
-import dev.varve.replication.transfer.CatchUps;
 import dev.varve.replication.transfer.StateFetcher;
-import dev.varve.replication.transfer.StateSender;
-import dev.varve.replication.transport.RaftTransport;
-import dev.varve.sharding.protocol.ShardView;
-import dev.varve.storage.Durability;
-import dev.varve.storage.Snapshot;
-import dev.varve.storage.Store;
-import dev.varve.storage.StoreException;
-import dev.varve.storage.StoreOptions;
-import dev.varve.storage.StoredKeys;
-import dev.varve.storage.engine.NewEpoch;
-import dev.varve.storage.files.IncomingState;
-import dev.varve.storage.files.ShippedState;
-import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
-import dev.varve.storage.io.Environment;
-import dev.varve.storage.io.IoErrors;
-import dev.varve.storage.log.Log;
-import dev.varve.storage.log.LogState;
 import dev.varve.storage.maintenance.StateSizes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.function.Consumer;
-import java.util.function.IntConsumer;
-import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -216,8 +160,7 @@ public record ReplicaReport(
     static ReplicaReport of(ReplicatedStore replica) {
         String reason = replica.retirement();
         if (reason != null || replica.isClosed()) {
-            return closed(
-                    replica.shard(), replica.store().nodeId(), State.OPENING, reason == null ? "" : reason);
+            return closed(replica.shard(), replica.store().nodeId(), State.OPENING, reason == null ? "" : reason);
         }
         MemberStatus status = replica.raft().status();
         RaftConfiguration members = replica.peers().configuration();
@@ -229,9 +172,8 @@ public record ReplicaReport(
                 ? Long.MAX_VALUE
                 : replica.peers().statuses().leaderIndex(leader).orElse(Long.MAX_VALUE);
         State state = State.RUNNING;
-        String trouble = replica.store().state().pendingSplit() != null
-                ? "links the child of a split"
-                : replica.hindrance();
+        String trouble =
+                replica.store().state().pendingSplit() != null ? "links the child of a split" : replica.hindrance();
         if (failure != null) {
             state = State.FAILED;
             trouble = "has failed: " + failure.getMessage();

@@ -2,8 +2,6 @@ package dev.varve.sharding.replicas;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.group.ForwardingTurns;
-import dev.varve.replication.levels.ValueLimitRaising;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.HostedGroups;
@@ -15,22 +13,16 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
-import dev.varve.replication.rpc.Tasks;
-import dev.varve.replication.transport.CallHandler;
-import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
-import dev.varve.replication.transport.Timers;
 import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -43,7 +35,6 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
-import java.util.function.IntSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -82,7 +73,6 @@ public final class ShardHost implements HostedGroups {
 
     /** Whether the tasks of a sharded node run on the present port. Written under the monitor. */
     private volatile boolean sharded;
-
 
     private volatile StartingReplicas starting = new StartingReplicas();
 
@@ -465,7 +455,9 @@ public final class ShardHost implements HostedGroups {
 
     @Override
     public List<Integer> groupsOn(String name) {
-        return places.shards().stream().filter(shard -> nodes(shard).contains(name)).toList();
+        return places.shards().stream()
+                .filter(shard -> nodes(shard).contains(name))
+                .toList();
     }
 
     @Override

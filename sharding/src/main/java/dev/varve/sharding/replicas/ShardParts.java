@@ -73,7 +73,8 @@ public final class ShardParts implements HostedGroups.Follower {
         WriteSequencer sequencer = replica.requests().sequencerForShard();
         LockBudgets budgets =
                 state.resources().shared(LockBudgets.class, () -> new LockBudgets(sequencer.sharedMemory()));
-        ((ShardParts) replica.follower()).leader = ShardLeader.of(sequencer, state.shard(), calls, group, runs, budgets);
+        ((ShardParts) replica.follower()).leader =
+                ShardLeader.of(sequencer, state.shard(), calls, group, runs, budgets);
     }
 
     @Override

@@ -25,7 +25,8 @@ class DamagedCatalogueTest {
         try (SimulatedCluster cluster = new SimulatedCluster(3).begin()) {
             cluster.enable();
             for (String node : cluster.names) {
-                Tasks.await(Objects.requireNonNull(ShardHost.of(cluster.node(node)).replica(0))::flush);
+                Tasks.await(
+                        Objects.requireNonNull(ShardHost.of(cluster.node(node)).replica(0))::flush);
                 cluster.disk(node)
                         .faults()
                         .failFrom(

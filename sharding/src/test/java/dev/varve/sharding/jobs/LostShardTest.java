@@ -167,7 +167,8 @@ class LostShardTest {
         cluster.putEverywhere("after");
         start(List.of("c"));
         cluster.until(
-                "the old replica is deleted", () -> ShardHost.of(cluster.node("c")).report(2) == null);
+                "the old replica is deleted",
+                () -> ShardHost.of(cluster.node("c")).report(2) == null);
         cluster.verify();
         assertThat(Epochs.of(cluster.awaitLeader(2).leadingTerm())).isEqualTo(1);
         assertThat(cluster.awaitLeader(2).store().get(bytes("z/before"))).isNull();

@@ -13,8 +13,8 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Intake;
-import dev.varve.commands.users.User;
 import dev.varve.commands.users.SettingChange;
+import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
@@ -149,7 +149,8 @@ class MergeJobsTest {
         assertThat(list.retired()).map(ShardList.Retired::mergedInto).containsExactly(5, 5, 6, 6);
 
         CompletableFuture<UserOutcome> users = new CompletableFuture<>();
-        SettingChange change = new SettingChange.Put("app", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
+        SettingChange change =
+                new SettingChange.Put("app", false, List.of(), SettingChange.Put.ALWAYS, SettingChange.Guard.NONE);
         cluster.node("a").users().change(change, new Sender(User.ADMIN_SECRET, 0, 0), soon(), users::complete);
         assertThat(users.join().failure())
                 .as("a change of users does not wait for retired shards")
@@ -231,7 +232,8 @@ class MergeJobsTest {
             assertThat(cluster.catalogue().isGone(job.child())).isEqualTo(!isDone);
             if (!isDone) {
                 assertOldOrdersGet(job, MergeStatus.State.CANCELLED);
-                Intake intake = ShardParts.view(cluster.awaitLeader(job.shard())).intake();
+                Intake intake =
+                        ShardParts.view(cluster.awaitLeader(job.shard())).intake();
                 assertThat(requireNonNull(intake).isOpen()).isFalse();
             }
             verifyAfterDeletion();

@@ -73,7 +73,8 @@ class RecoveryCopiesTest {
     private void refuseRequestsForCopies() {
         Codec<Object> any = Codec.ofFields((out, _) -> out, _ -> "");
         StoreException refusal = new StoreException(StoreException.Kind.OVERLOADED, "busy");
-        cluster.node("a").host()
+        cluster.node("a")
+                .host()
                 .serve(
                         Rpc.of(MessageIds.SHARD_SAVE, any, any.orFailure()),
                         _ -> CompletableFuture.failedFuture(refusal));

@@ -143,8 +143,8 @@ class RecoveryDuringMergeTest {
         cluster.beforeCall = (node, _) -> {
             if (nodes.contains(node)
                     && Stream.of(1, 2)
-                            .anyMatch(id ->
-                                    isAt(moment, ShardHost.of(cluster.node(node)).replica(id)))) {
+                            .anyMatch(id -> isAt(
+                                    moment, ShardHost.of(cluster.node(node)).replica(id)))) {
                 cut.run();
             }
         };

@@ -75,9 +75,10 @@ class RecoveryDuringSplitTest {
         cluster.beforeCall = (_, _) -> {};
         var _ = cluster.restorePower(Seeds.random(Seeds.first()));
         cluster.start(List.of("a"));
-        cluster.until("the parent is open", () -> ShardHost.of(cluster.node("a")).replica(parent) != null);
-        Survivor survivor =
-                Objects.requireNonNull(ShardHost.of(cluster.node("a")).recoveries().survivor(parent));
+        cluster.until(
+                "the parent is open", () -> ShardHost.of(cluster.node("a")).replica(parent) != null);
+        Survivor survivor = Objects.requireNonNull(
+                ShardHost.of(cluster.node("a")).recoveries().survivor(parent));
         assertThat(survivor.unappliedChildren()).containsExactly(parent + 1);
     }
 

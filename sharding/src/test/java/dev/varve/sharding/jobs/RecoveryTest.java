@@ -96,7 +96,8 @@ class RecoveryTest {
         cutPower(lost);
         cluster.start(List.of(survivor));
         cluster.until(
-                "the root has a leader", () -> ShardHost.of(cluster.node(survivor)).hasTime());
+                "the root has a leader",
+                () -> ShardHost.of(cluster.node(survivor)).hasTime());
         cluster.forgetAcknowledged("first");
 
         recoverDespitePowerCut(2, survivor);

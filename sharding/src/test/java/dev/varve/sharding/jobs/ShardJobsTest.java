@@ -10,8 +10,8 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
 import dev.varve.commands.users.SettingChange;
+import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
@@ -100,7 +100,9 @@ class ShardJobsTest {
             cluster.begin();
             long secret = Secret.idOf("k3v9x0ab");
             List<Right> rights = List.of(new Right(Right.Kind.WRITE, new byte[0]));
-            change(cluster, new SettingChange.Put("app", false, rights, SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
+            change(
+                    cluster,
+                    new SettingChange.Put("app", false, rights, SettingChange.Put.ALWAYS, SettingChange.Guard.NONE));
             Sender app = new Sender(
                     "app", change(cluster, new SettingChange.AddSecret("app", secret, new byte[32], 0)), secret);
             assertThat(refusal(cluster.admin("b").enable(3, app, soon())).kind())

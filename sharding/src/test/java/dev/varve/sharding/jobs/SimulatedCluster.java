@@ -441,8 +441,8 @@ final class SimulatedCluster implements AutoCloseable {
 
     private String state() {
         StringBuilder state = new StringBuilder();
-        nodes.forEach((name, node) ->
-                state.append(name + ": " + node.unready() + " " + ShardHost.of(node).reports() + "\n"));
+        nodes.forEach((name, node) -> state.append(
+                name + ": " + node.unready() + " " + ShardHost.of(node).reports() + "\n"));
         try {
             return state
                     + String.valueOf(

@@ -304,7 +304,8 @@ final class SimulatedMerges {
         List<Operation> sweeps = new ArrayList<>();
         List<byte[]> deadlines = replica.store.noteKeys(DeadlineRow.of(0), DeadlineRow.end(), Integer.MAX_VALUE);
         if (!deadlines.isEmpty()) {
-            sweeps.add(SequencerInternals.endKeys(List.of(deadlines.get(random.nextInt(deadlines.size()))), random.nextBoolean()));
+            sweeps.add(SequencerInternals.endKeys(
+                    List.of(deadlines.get(random.nextInt(deadlines.size()))), random.nextBoolean()));
         }
         byte[] row = replica.store.rows.ceilingKey(anyKey(""));
         if (row != null) {

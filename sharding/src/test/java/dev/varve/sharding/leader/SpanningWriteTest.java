@@ -547,9 +547,10 @@ class SpanningWriteTest {
         SequencerMemory memory = Objects.requireNonNull(cluster.memory);
         List<Long> ofParticipants = new ArrayList<>();
         List<Long> ofOthers = new ArrayList<>();
-        cluster.dropped =
-                (_, request) -> (request instanceof ShardRequest.Prepare || request instanceof ShardRequest.Finish)
-                        && !(ofParticipants.add(SequencerInternals.participants(memory).used()) && ofOthers.add(SequencerInternals.values(memory).used()));
+        cluster.dropped = (_, request) -> (request instanceof ShardRequest.Prepare
+                        || request instanceof ShardRequest.Finish)
+                && !(ofParticipants.add(SequencerInternals.participants(memory).used())
+                        && ofOthers.add(SequencerInternals.values(memory).used()));
 
         assertThat(write(puts("a").put(bytes("q"), new byte[40_000])).failure).isNull();
         cluster.runFor(100);
@@ -1373,7 +1374,9 @@ class SpanningWriteTest {
         Answer ended = new Answer();
 
         parent.decide(
-                new Write().add(SequencerInternals.endKeys(rows, true)).command(Sender.SYSTEM), WriteSequencer.NO_DEADLINE, ended);
+                new Write().add(SequencerInternals.endKeys(rows, true)).command(Sender.SYSTEM),
+                WriteSequencer.NO_DEADLINE,
+                ended);
 
         assertThat(await(ended).committed).isPositive();
         assertThat(parent.store.count(DEADLINES)).isZero();

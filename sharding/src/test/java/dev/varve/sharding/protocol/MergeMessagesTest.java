@@ -12,16 +12,12 @@ import dev.varve.commands.shards.MergePlan;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.Slice;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 class MergeMessagesTest {

@@ -4,7 +4,6 @@ import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.sharding.catalogue.Job.Step;
-import dev.varve.sharding.replicas.ShardHost;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
