@@ -8,7 +8,9 @@ import dev.varve.server.metrics.ShardMetrics;
 import dev.varve.server.net.Services;
 import dev.varve.server.traffic.ShardLoad;
 import dev.varve.server.traffic.Traffic;
+import dev.varve.service.admin.ShardComparisons;
 import dev.varve.service.admin.ShardControl;
+import dev.varve.service.admin.ShardEvents;
 import dev.varve.service.routing.ShardedRanges;
 import dev.varve.service.shardfeeds.ShardLogs;
 import dev.varve.sharding.Shards;
@@ -35,7 +37,7 @@ public final class ShardFeature implements Feature {
                 cluster.options().readThreads(),
                 cluster.waits(),
                 cluster.options().zone(),
-                cluster.events());
+                new ShardEvents(cluster.events()));
     }
 
     @Override
@@ -55,7 +57,9 @@ public final class ShardFeature implements Feature {
                 node.types(),
                 services.audit());
         ShardLogs.install(node.logs());
-        ShardControl started = new ShardControl(shards, services.audit());
+        services.admin().compareAlso(new ShardComparisons(served));
+        ShardControl started = new ShardControl(
+                shards, services.audit(), new ShardEvents(services.journal().events()));
         control = started;
         services.metrics().add(() -> ShardMetrics.collect(served, traffic.busiest()::report));
         node.addChecks(new ShardFindings(

@@ -42,9 +42,6 @@ public final class AuditLog {
     @FunctionalInterface
     public interface Listener {
         void done(String user, String action, String target);
-
-        /** Learns of a task that was begun, and may still succeed. */
-        default void unfinished(String user, String action, String target) {}
     }
 
     /** @param node returns the name of this node */
@@ -76,8 +73,6 @@ public final class AuditLog {
         logger.info("{}}", begin(user, address, action, target, outcome));
         if (failure == null) {
             listener.done(user, action, target);
-        } else if (failure.kind() == ServiceException.Kind.OUTCOME_UNKNOWN) {
-            listener.unfinished(user, action, target);
         }
     }
 

@@ -30,6 +30,11 @@ public interface HostedGroups {
             return Descriptor.UNSHARDED;
         }
 
+        /** Returns false if the replica cannot tell which keys it has. */
+        default boolean knowsKeys() {
+            return true;
+        }
+
         /** See {@link Replica#isRetired}. */
         default boolean isRetired() {
             return false;

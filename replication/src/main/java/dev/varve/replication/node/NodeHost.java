@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
 import java.util.function.IntPredicate;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
@@ -103,6 +104,12 @@ public final class NodeHost {
         return members;
     }
 
+    /** Returns the replica of the root, or null if none runs now. */
+    public @Nullable ShardReplica runningRoot() {
+        RootReplica replica = root;
+        return replica == null || replica.retirement() != null ? null : replica;
+    }
+
     /** Returns the timers that end only with the node, and not with its port. */
     public Timers timers() {
         return timers;
@@ -181,6 +188,21 @@ public final class NodeHost {
     }
 
     // ---- Further groups ----
+
+    /** Answers a message to each replica of a shard on this node, as long as the node runs. */
+    public <Q, A> void serveShards(Rpc<Q, A> rpc, BiFunction<ShardReplica, Q, CompletableFuture<A>> handler) {
+        listen(new Listener() {
+            @Override
+            public void started(ShardReplica replica) {
+                if (replica.shard() != 0) {
+                    replica.transport().handle(rpc.number(), rpc.handledBy(request -> handler.apply(replica, request)));
+                }
+            }
+
+            @Override
+            public void ended(ShardReplica replica) {}
+        });
+    }
 
     /** Lets the node run groups beside the root. Must be called before its first replica starts. */
     public void host(HostedGroups further) {

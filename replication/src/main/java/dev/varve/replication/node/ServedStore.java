@@ -34,6 +34,12 @@ public interface ServedStore extends AutoCloseable {
         return null;
     }
 
+    /** See {@link HostedGroups#isSharded}. */
+    default boolean isSharded() {
+        NodeHost host = host();
+        return host != null && host.groups().isSharded();
+    }
+
     /** Registers a listener for measurements of all stores of the node, until this is closed. */
     void addListener(StoreListener listener);
 

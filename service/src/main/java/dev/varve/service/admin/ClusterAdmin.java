@@ -1,6 +1,7 @@
 package dev.varve.service.admin;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ReplicaComparison;
@@ -8,6 +9,7 @@ import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.reconfiguration.MemberChange;
+import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -19,6 +21,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -32,21 +35,33 @@ public final class ClusterAdmin {
     private final ServedStore served;
     private final AuditLog audit;
     private final Questions questions;
-    private final ShardComparisons comparisons;
+    private volatile FurtherComparisons comparisons = new FurtherComparisons() {};
+
+    /** Compares the replicas of the groups beside the root. The defaults describe a cluster without such groups. */
+    public interface FurtherComparisons {
+
+        /** Starts to compare each group. One that cannot be compared counts as not equal. Fails only at the deadline. */
+        default CompletableFuture<Empty> compareAll(Tenant tenant, long deadlineNanos) {
+            return CompletableFuture.completedFuture(Empty.EMPTY);
+        }
+
+        /** Returns the last comparison of each group that this node has made or asked for, in the order of the keys. */
+        default List<ReplicaComparison.Shard> last() {
+            return List.of();
+        }
+    }
 
     public ClusterAdmin(ServedStore served, AuditLog audit) {
         this.served = served;
         this.audit = audit;
         this.questions = new Questions(served);
-        this.comparisons = new ShardComparisons(served);
     }
 
     // ---- Status ----
 
     /** The cluster as this node sees it. */
     public ClusterStatus status() {
-        NodeHost host = served.host();
-        return Statuses.of(served.view(), host != null && host.groups().isSharded());
+        return Statuses.of(served.view(), served.isSharded());
     }
 
     /** Like {@link #status}, but returns null while another store replaces this one. */
@@ -230,6 +245,11 @@ public final class ClusterAdmin {
         caller.require(Permission.ADMIN);
         audit.done(caller, "scrub", "", null);
         stores().forEach(Store::beginScrub);
+    }
+
+    /** Lets {@link #compare} include further groups. To be called before clients are served. */
+    public void compareAlso(FurtherComparisons further) {
+        comparisons = further;
     }
 
     /** Compares the replicas of the root and of each shard; afterwards {@link #lastComparison} has the result. */

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * Compares the replicas of all shards, one shard after the other. Only a replica can compare its group, so this node
  * asks another one for each shard that it lacks. Thread-safe.
  */
-final class ShardComparisons {
+public final class ShardComparisons implements ClusterAdmin.FurtherComparisons {
 
     static final Rpc<Empty, ReplicaComparison> COMPARE = Rpc.of(
                     MessageIds.SHARD_COMPARE,
@@ -58,16 +58,16 @@ final class ShardComparisons {
     }
 
     /** Starts to answer the other nodes. */
-    ShardComparisons(ServedStore served) {
+    public ShardComparisons(ServedStore served) {
         this.shards = Shards.of(served);
         ShardHost host = ShardHost.of(served);
         if (host != null) {
-            host.serveShards(COMPARE, (replica, _) -> compareHere(host.node(), replica));
+            host.nodeHost().serveShards(COMPARE, (replica, _) -> compareHere(host.node(), replica));
         }
     }
 
-    /** Starts to compare each shard. One that cannot be compared counts as not equal. Fails only at the deadline. */
-    CompletableFuture<Empty> compareAll(Tenant tenant, long deadlineNanos) {
+    @Override
+    public CompletableFuture<Empty> compareAll(Tenant tenant, long deadlineNanos) {
         if (!shards.isSharded()) {
             return CompletableFuture.completedFuture(Empty.EMPTY);
         }
@@ -138,9 +138,9 @@ final class ShardComparisons {
         return replica == null ? null : replica.lastCompared();
     }
 
-    /** Returns the last comparison of each shard that this node has made or asked for, in the order of the keys. */
+    @Override
     @SuppressWarnings("ReferenceEquality") // Each comparison is a new object.
-    List<ReplicaComparison.Shard> last() {
+    public List<ReplicaComparison.Shard> last() {
         List<ReplicaComparison.Shard> last = new ArrayList<>();
         for (ShardMap.Shard shard : shards.map().shards()) {
             Result asked = results.get(shard.id());

@@ -46,13 +46,15 @@ public final class ShardControl {
 
     private final Shards shards;
     private final AuditLog audit;
+    private final ShardEvents events;
 
     /** The result or the plan of a recovery, with the copies of the replicas that it changes. */
     public record Recovered<T>(T result, List<RecoveryCopy> copies) {}
 
-    public ShardControl(Shards shards, AuditLog audit) {
+    public ShardControl(Shards shards, AuditLog audit, ShardEvents events) {
         this.shards = shards;
         this.audit = audit;
+        this.events = events;
     }
 
     /** Returns how many shards this node knows; 0 if the cluster has none. */
@@ -269,6 +271,7 @@ public final class ShardControl {
         var _ = change.thenApply(answer).whenComplete((value, failure) -> {
             ServiceException known = failure == null ? null : ServiceException.ofRead(Tasks.unwrap(failure));
             audit.done(caller, action, target, known);
+            events.ordered(caller.name(), action, target, known);
             var _ = known == null ? result.complete(value) : result.completeExceptionally(known);
         });
         return result;

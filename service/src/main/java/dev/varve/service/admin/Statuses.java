@@ -25,7 +25,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Maps the state of a node to the records that its clients get. */
-final class Statuses {
+public final class Statuses {
 
     private Statuses() {}
 
@@ -88,7 +88,7 @@ final class Statuses {
                 places);
     }
 
-    static ReplicaComparison of(ReplicaDigests digests) {
+    public static ReplicaComparison of(ReplicaDigests digests) {
         HexFormat hex = HexFormat.of();
         return new ReplicaComparison(
                 digests.equal(),

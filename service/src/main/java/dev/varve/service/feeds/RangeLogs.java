@@ -75,6 +75,11 @@ public interface RangeLogs {
     /** Asks other nodes for a string. The result is empty if none has it, and fails if asking again may help. */
     CompletableFuture<Optional<byte[]>> fetch(Tenant tenant, PastString wanted);
 
+    /** Words the failure of a reader for whom no leader confirms a range. */
+    default String withoutLeader(int range) {
+        return "no leader confirms that this node has the newest writes";
+    }
+
     // ---- One range needs none of these ----
 
     /** Lets the later writes of this node's clients exceed a revision that one of them gets. */

@@ -10,6 +10,8 @@
  *       with its {@code RootFeed}. The feature of shards has many, and reads them also on other nodes, which filter by
  *       the reader's {@link dev.varve.service.feeds.Interest}. {@link dev.varve.service.feeds.NodeLogs} holds the
  *       implementation that serves now.
+ *   <li>Such logs are {@link dev.varve.service.feeds.RemoteRanges}. A {@link dev.varve.service.feeds.FeedRpc} declares
+ *       a message that any of their replicas answers, or declines with a {@link dev.varve.service.feeds.Refusal}.
  *   <li>A {@link dev.varve.service.feeds.LogFollower} is a thread that reads feeds for one listener. {@link
  *       dev.varve.service.feeds.LeaderContact} notices that the node no longer gets the writes of a log.
  * </ol>

@@ -11,32 +11,23 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
-import dev.varve.sharding.balance.Rule;
-import dev.varve.sharding.catalogue.Job;
-import dev.varve.sharding.jobs.JobListener;
 import dev.varve.storage.KeyRange;
-import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Records the events of this node, and lists those of all nodes that it knows. Nothing blocks. Thread-safe. */
-public final class Events implements NodeObserver, AuditLog.Listener, JobListener {
+public final class Events implements NodeObserver, AuditLog.Listener {
 
     /** The actions of elections whose node has become the leader. */
     private static final Set<String> ELECTED = Set.of("first", "again", "handover", "lost");
-
-    /** An event names at most so many shards. */
-    private static final int SHARDS_MAX = 64;
 
     private final List<EventSeries> series =
             Event.KINDS.stream().map(_ -> new EventSeries()).toList();
@@ -47,7 +38,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
     private volatile String node;
 
     /** @param changed called after each new event */
-    Events(String node, InstantSource clock, Runnable changed) {
+    public Events(String node, InstantSource clock, Runnable changed) {
         this.node = node;
         this.clock = clock;
         this.changed = changed;
@@ -56,6 +47,11 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
     /** Gives the node a name, unless it has one. */
     void nameNode(String name) {
         node = node.isEmpty() ? name : node;
+    }
+
+    /** Returns the name of this node. */
+    public String node() {
+        return node;
     }
 
     /** Returns a part for each of {@link Event#KINDS}. */
@@ -67,17 +63,23 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
         return series.get(Event.KINDS.indexOf(kind));
     }
 
-    Instant now() {
+    /** Returns all known events of a kind, the newest first. It checks no rights. */
+    public List<Event> ofKind(String kind) {
+        return series(kind).events();
+    }
+
+    /** Returns the time that a new event gets. */
+    public Instant now() {
         return clock.instant().truncatedTo(ChronoUnit.MILLIS);
     }
 
     /** Describes an event of this node, until {@link Draft#record} is called. */
-    Draft draft(String kind, String action) {
+    public Draft draft(String kind, String action) {
         return new Draft(kind, action);
     }
 
     /** An event whose optional parts are being set. */
-    final class Draft {
+    public final class Draft {
         private final String kind;
         private final String action;
         private Instant time = now();
@@ -93,33 +95,33 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
         }
 
         /** An event of the future would stay the newest one, so it keeps the present time. */
-        Draft at(Instant when) {
+        public Draft at(Instant when) {
             time = StatusMerge.isAhead(when, time) ? time : when;
             return this;
         }
 
-        Draft by(@Nullable String name) {
+        public Draft by(@Nullable String name) {
             user = name;
             return this;
         }
 
-        Draft about(@Nullable String name, @Nullable String more) {
+        public Draft about(@Nullable String name, @Nullable String more) {
             subject = name;
             detail = more;
             return this;
         }
 
-        Draft of(KeyRange keys) {
+        public Draft of(KeyRange keys) {
             range = RangeDeletes.shown(keys);
             return this;
         }
 
-        Draft warningIf(boolean failed) {
+        public Draft warningIf(boolean failed) {
             warning = failed;
             return this;
         }
 
-        void record(String message) {
+        public void record(String message) {
             series(kind).add(new Event(time, kind, action, node, user, subject, detail, range, 1, warning, message));
             changed.run();
         }
@@ -134,7 +136,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
         String cause;
         String before = previous;
         if (previous == null) {
-            before = series("election").events().stream()
+            before = ofKind("election").stream()
                     .filter(event -> ELECTED.contains(event.action()))
                     .map(Event::node)
                     .findFirst()
@@ -218,8 +220,6 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
     public void done(String user, String action, String target) {
         if (action.startsWith("user-") || action.startsWith("secret-")) {
             draft("user", action).by(user).about(target, null).record(userMessage(action, target));
-        } else {
-            ofShards(user, action, target, true);
         }
     }
 
@@ -232,81 +232,6 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
             case REMOVED -> member(user, "remove", member, " was removed from the cluster.");
             case WITHDRAWN -> member(user, "remove", member, " was removed before it had joined.");
         }
-    }
-
-    @Override
-    public void unfinished(String user, String action, String target) {
-        ofShards(user, action, target, false);
-    }
-
-    /** Records an administrator's order for shards, unless it is a job. */
-    private void ofShards(String user, String action, String target, boolean isDone) {
-        String message = switch (action) {
-            case "shards-recover" ->
-                (isDone ? "Recovered " : "Began to recover ") + target.replaceFirst("^shard 0 ", "the root ")
-                        + ". Writes that only the lost replicas had are lost.";
-            case "shards-restore" ->
-                (isDone ? "Recovered " : "Began to recover ") + target
-                        + ". Writes that only the lost replicas had are lost.";
-            case "shards-drain" -> "The drain of " + target + " was begun.";
-            case "shards-drain-stop" -> "The drain of " + target + " was stopped.";
-            case "shards-balancer" -> "The settings of the balancer were changed: " + target + ".";
-            default -> null;
-        };
-        if (message != null) {
-            draft("shard", action.substring("shards-".length()))
-                    .by(user)
-                    .about(null, target)
-                    .warningIf(!isDone || action.equals("shards-recover") || action.equals("shards-restore"))
-                    .record(message + (isDone ? "" : " The request ended before its outcome was known."));
-        }
-    }
-
-    @Override
-    public void leaderless(List<Integer> shards, Duration time, String cause) {
-        draft("shard", "outage")
-                .at(now().minusMillis(time.toMillis()))
-                .about(ids(shards), null)
-                .warningIf(true)
-                .record(have(shards) + " no leader that " + node + " can reach, because " + cause + ".");
-    }
-
-    @Override
-    public void led(List<Integer> shards, Duration time) {
-        draft("shard", "outage-end")
-                .about(ids(shards), time.toSeconds() + " s")
-                .record(have(shards) + " a leader again, after " + time.toSeconds() + " s.");
-    }
-
-    private static String have(List<Integer> shards) {
-        return shards.size() == 1 ? "Shard " + ids(shards) + " has" : "Shards " + ids(shards) + " have";
-    }
-
-    private static String ids(List<Integer> shards) {
-        return shards.stream().sorted().limit(SHARDS_MAX).map(String::valueOf).collect(Collectors.joining(", "))
-                + (shards.size() > SHARDS_MAX ? " and " + (shards.size() - SHARDS_MAX) + " more" : "");
-    }
-
-    @Override
-    public void drained(String name) {
-        draft("shard", "drained").about(null, name).record(name + " is drained: it has no replica and no vote.");
-    }
-
-    /** The key of a split or merge is only in the range of the event, which is hidden from other readers. */
-    @Override
-    public void ended(Job job) {
-        boolean cancelled = job.step() == Job.Step.CANCELLED;
-        Draft draft = draft("shard", cancelled ? "cancel" : job.kind().name().toLowerCase(Locale.ROOT))
-                .about(String.valueOf(job.child() == 0 ? job.shard() : job.child()), "job " + job.number())
-                .warningIf(
-                        cancelled || job.kind() == Job.Kind.REFILL || job.rule().equals(Rule.REPLACE.label()));
-        byte[] key = job.key();
-        draft = key == null ? draft : draft.of(KeyRange.prefix(key));
-        String reason = job.reason().isEmpty() ? "" : ": " + job.reason();
-        (job.user().isEmpty() ? draft : draft.by(job.user()))
-                .record("The job to " + job.describe()
-                        + (job.rule().isEmpty() ? "" : " (by the balancer's rule '" + job.rule() + "'" + reason + ")")
-                        + (cancelled ? " was cancelled, because " + job.note() + "." : " is done."));
     }
 
     private void member(@Nullable String user, String action, String member, String predicate) {
@@ -343,7 +268,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
         settle();
         List<Event> found = Event.KINDS.stream()
                 .filter(kinds::contains)
-                .flatMap(kind -> series(kind).events().stream())
+                .flatMap(kind -> ofKind(kind).stream())
                 .filter(event -> !event.time().isBefore(from) && !event.time().isAfter(to))
                 .sorted(Comparator.comparing(Event::time))
                 .toList();

@@ -3,7 +3,6 @@ package dev.varve.service.journal;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.journal.JournalFile.State;
-import dev.varve.sharding.Shards;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.OwnedThread;
@@ -220,7 +219,7 @@ public final class Journal implements AutoCloseable {
             } else if (leaderlessRounds++ == 0) {
                 leaderlessSince = events.now();
             } else if (leaderlessRounds > LEADERLESS_ROUNDS && lastLeader != null) {
-                events.leaderless(leaderlessSince, lastLeader, Shards.of(served).isSharded());
+                events.leaderless(leaderlessSince, lastLeader, served.isSharded());
                 lastLeader = null;
             }
         } catch (RuntimeException e) { // Such as a store that another one replaces.

@@ -11,7 +11,6 @@ import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import java.util.List;
@@ -95,8 +94,8 @@ final class LedPart {
         if (!(replica instanceof ShardReplica group)) {
             return KeyRange.all();
         }
-        return group.requests().decides() && ShardParts.view(group).trouble() == null
-                ? ShardParts.view(group).descriptor().range()
+        return group.requests().decides() && group.follower().knowsKeys()
+                ? group.descriptor().range()
                 : null;
     }
 
@@ -205,8 +204,8 @@ final class LedPart {
             countedNanos = nanos();
             hasEvictedSinceCount = false;
             hasFailed &= ledger.own(range) != null;
-            isProvisional = replica instanceof ShardReplica group
-                    && ShardParts.view(group).prepared().mayHave(range, beginRevision);
+            isProvisional =
+                    replica instanceof ShardReplica group && !group.follower().isSettled(range, beginRevision);
             oldestPlace = count.oldestPlace();
             lastingRuns = count.lastingRuns();
             countedFor = count.quota().whenFull();

@@ -47,9 +47,9 @@ final class RemoteReads implements NodeHost.Listener {
     }
 
     void serve(ShardHost host) {
-        host.serveShards(ReadCodec.READ, (replica, body) -> read(replica, new BodyReader(body.get())));
-        host.serveShards(ReadCodec.PAGE, (replica, body) -> page(replica, new BodyReader(body)));
-        host.serveShards(ReadCodec.LEASE, (_, body) -> lease(new BodyReader(body)));
+        host.nodeHost().serveShards(ReadCodec.READ, (replica, body) -> read(replica, new BodyReader(body.get())));
+        host.nodeHost().serveShards(ReadCodec.PAGE, (replica, body) -> page(replica, new BodyReader(body)));
+        host.nodeHost().serveShards(ReadCodec.LEASE, (_, body) -> lease(new BodyReader(body)));
         host.nodeHost().listen(this);
     }
 

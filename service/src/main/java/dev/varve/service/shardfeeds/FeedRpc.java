@@ -1,22 +1,19 @@
 package dev.varve.service.shardfeeds;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
-import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
-import dev.varve.sharding.replicas.ShardHost;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /**
- * A message that any replica of a shard answers for a reader of its log: {@code docs/formats/raft-messages.md}. The
+ * A message that any replica of a range answers for a reader of its log: {@code docs/formats/raft-messages.md}. The
  * reader gets the answer only when its node has the users of that replica.
  */
 public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
@@ -25,7 +22,7 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
     public static final long WAIT_MILLIS_MAX = 1000;
 
     /** The time that one replica gets, with a further millisecond for each {@link #BYTES_PER_MILLI}. */
-    static final long TIMEOUT_MILLIS = 2000;
+    public static final long TIMEOUT_MILLIS = 2000;
 
     private static final int BYTES_PER_MILLI = 2 << 10;
     private static final int ANSWERED = 0;
@@ -45,7 +42,7 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
     }
 
     /** Declares a message whose answer may be large. The sender copies its pieces once, and the receiver not at all. */
-    static <Q> FeedRpc<Q, List<ByteBuffer>> ofPieces(int number, Codec<Q> request) {
+    public static <Q> FeedRpc<Q, List<ByteBuffer>> ofPieces(int number, Codec<Q> request) {
         return of(number, request, pieces -> pieces, in -> List.of(in.longSlice()));
     }
 
@@ -67,7 +64,7 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
         return join(head.u8(status).i64(revision).i32(sizeOf(value)).bytes(), value);
     }
 
-    static int sizeOf(List<ByteBuffer> pieces) {
+    public static int sizeOf(List<ByteBuffer> pieces) {
         int bytes = 0;
         for (int i = 0; i < pieces.size(); i++) {
             bytes = Math.addExact(bytes, pieces.get(i).remaining());
@@ -75,7 +72,7 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
         return bytes;
     }
 
-    static byte[] join(byte[] head, List<ByteBuffer> pieces) {
+    public static byte[] join(byte[] head, List<ByteBuffer> pieces) {
         ByteBuffer all = ByteBuffer.allocate(head.length + sizeOf(pieces)).put(head);
         pieces.forEach(piece -> all.put(piece.duplicate()));
         return all.array();
@@ -90,39 +87,18 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
     }
 
     /** Answers for all replicas of a node. The root is asked like the node, so no page delays its Raft messages. */
-    public void serve(ShardHost host, BiFunction<ShardReplica, Q, CompletableFuture<A>> handler) {
+    public void serve(NodeHost host, BiFunction<ShardReplica, Q, CompletableFuture<A>> handler) {
         BiFunction<ShardReplica, Q, CompletableFuture<Answer<A>>> withUsers = (replica, request) ->
                 handler.apply(replica, request).thenApply(value -> new Answer<>(replica.usersRevision(), value));
         host.serveShards(rpc, withUsers);
-        host.nodeHost().serve(rpc, request -> {
-            ShardReplica root = host.replica(Descriptor.ROOT);
+        host.serve(rpc, request -> {
+            ShardReplica root = host.runningRoot();
             return root == null ? CompletableFuture.failedFuture(new Refusal()) : withUsers.apply(root, request);
         });
     }
 
     /** Returns the time that one replica gets for a request or an answer of this size. */
-    static long millisEach(int bytes) {
+    public static long millisEach(int bytes) {
         return TIMEOUT_MILLIS + bytes / BYTES_PER_MILLI;
-    }
-
-    /**
-     * Asks the replicas of a shard in turn: this node's, the one that has answered last, the others. For tasks.
-     *
-     * @param bytes the size of the request or of the answer, whichever is larger
-     * @throws Refusal if none has answered
-     */
-    public A ask(ShardLogs logs, int shard, Q request, int bytes) {
-        Peers peers = logs.peers();
-        ShardRevisions known = logs.revisions(shard);
-        Peers.Answers<Answer<A>> round =
-                peers.inTurn(shard, known.lastNode, rpc, request, peers.in(Integer.MAX_VALUE), millisEach(bytes));
-        Map.Entry<String, Answer<A>> given = round.values().firstEntry();
-        if (given == null) {
-            throw Refusal.ofAll(round.failures(), peers.node());
-        }
-        known.lastNode = given.getKey();
-        peers.awaitUsers(given.getValue().usersRevision, peers.in(WAIT_MILLIS_MAX));
-        logs.node.served().replica().store().state().users().awaitReported();
-        return given.getValue().value;
     }
 }

@@ -68,7 +68,7 @@ final class LostPositions {
                 0,
                 () -> shards.stream()
                         .filter(each -> each.revision() >= position)
-                        .anyMatch(each -> REACHED.ask(logs, each.range().id(), position, 0) < gap.end()));
+                        .anyMatch(each -> logs.ask(REACHED, each.range().id(), position, 0) < gap.end()));
         var _ = reached.whenComplete((isKept, failure) -> {
             if (failure != null) {
                 then.accept(new ServiceException(

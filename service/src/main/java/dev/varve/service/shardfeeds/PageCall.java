@@ -74,7 +74,7 @@ final class PageCall implements AutoCloseable {
 
     private Empty fetch(ShardLogs logs, int shard, Runnable wake) {
         if (!closed.isDone()) {
-            List<ByteBuffer> answer = PAGE.ask(logs, shard, request, request.bytesMax);
+            List<ByteBuffer> answer = logs.ask(PAGE, shard, request, request.bytesMax);
             int bytes = FeedRpc.sizeOf(answer);
             page = new LogPage(answer);
             answered = true;

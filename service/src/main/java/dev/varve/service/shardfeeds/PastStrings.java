@@ -4,13 +4,13 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.service.feeds.PastString;
 import dev.varve.service.feeds.RangeLogs;
-import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.Store;
 import java.util.HashMap;
 import java.util.Map;
@@ -64,7 +64,7 @@ final class PastStrings {
     }
 
     /** Answers the readers of other nodes. */
-    void serve(ShardHost host) {
+    void serve(NodeHost host) {
         SLICE.serve(host, this::answer);
         HOLD.serve(host, (replica, position) -> {
             replica.store().reader().holdEdits(position);
@@ -80,7 +80,7 @@ final class PastStrings {
                     do {
                         int length = Math.min(SLICE_BYTES, value.length - offset);
                         Slice slice = new Slice(tenant, wanted.revision(), wanted.key(), offset, length);
-                        System.arraycopy(SLICE.ask(logs, wanted.range(), slice, length), 0, value, offset, length);
+                        System.arraycopy(logs.ask(SLICE, wanted.range(), slice, length), 0, value, offset, length);
                         offset += length;
                     } while (offset < value.length);
                     return Optional.of(value);

@@ -3,9 +3,12 @@ package dev.varve.service.shardfeeds;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
@@ -15,13 +18,13 @@ import dev.varve.service.feeds.LogFeed;
 import dev.varve.service.feeds.LogFeeds;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.feeds.PastString;
-import dev.varve.service.feeds.RangeLogs;
+import dev.varve.service.feeds.RemoteRanges;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.protocol.Outage;
-import dev.varve.sharding.replicas.ShardHost;
+import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.memory.Allocator;
@@ -40,13 +43,14 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The logs of many shards, on this node or on others. It also answers the readers of other nodes. Thread-safe.
  */
-public final class ShardLogs implements RangeLogs {
+public final class ShardLogs implements RemoteRanges {
 
     /** The pause after a question that no replica has answered. */
     static final long RETRY_MILLIS = 50;
@@ -87,7 +91,7 @@ public final class ShardLogs implements RangeLogs {
 
     /** Answers the readers of other nodes, and takes over once there are shards. Does nothing on a single server. */
     public static void install(NodeLogs node) {
-        ShardHost host = ShardHost.of(node.served());
+        NodeHost host = node.served().host();
         if (host == null) {
             return;
         }
@@ -104,7 +108,7 @@ public final class ShardLogs implements RangeLogs {
         node.handover().expect(logs, shards::isSharded, shards::learn, shards::onChange);
     }
 
-    public Peers peers() {
+    Peers peers() {
         return shards.host().peers();
     }
 
@@ -224,7 +228,7 @@ public final class ShardLogs implements RangeLogs {
         shards.router().answered(revision);
     }
 
-    /** Runs a quick task after a delay, on another thread. */
+    @Override
     public void later(Runnable task, long millis) {
         shards.calls().later(task, millis);
     }
@@ -233,7 +237,7 @@ public final class ShardLogs implements RangeLogs {
      * Starts a task that asks replicas, once the tenant has its share of the memory for questions and answers. The task
      * holds that memory. A failure is reported after a pause, so that the caller may ask again at once.
      */
-    public <T> CompletableFuture<T> start(Tenant tenant, long bytes, Supplier<T> task) {
+    <T> CompletableFuture<T> start(Tenant tenant, long bytes, Supplier<T> task) {
         FairBudget budget = isLarge(bytes) ? largeUnderWay : underWay;
         long amount = isLarge(bytes) ? atMostSure(Allocator.sizeOf(bytes)) : Math.max(bytes, QUESTION_BYTES);
         CompletableFuture<T> result = new CompletableFuture<>();
@@ -249,6 +253,84 @@ public final class ShardLogs implements RangeLogs {
             });
         });
         return result;
+    }
+
+    /**
+     * Asks the replicas of a shard in turn: this node's, the one that has answered last, the others. For tasks.
+     *
+     * @param bytes the size of the request or of the answer, whichever is larger
+     * @throws Refusal if none has answered
+     */
+    <Q, A> A ask(FeedRpc<Q, A> message, int shard, Q request, int bytes) {
+        Peers peers = peers();
+        ShardRevisions known = revisions(shard);
+        Peers.Answers<FeedRpc.Answer<A>> round = peers.inTurn(
+                shard, known.lastNode, message.rpc(), request, peers.in(Integer.MAX_VALUE), FeedRpc.millisEach(bytes));
+        Map.Entry<String, FeedRpc.Answer<A>> given = round.values().firstEntry();
+        if (given == null) {
+            throw Refusal.ofAll(round.failures(), peers.node());
+        }
+        known.lastNode = given.getKey();
+        peers.awaitUsers(given.getValue().usersRevision(), peers.in(FeedRpc.WAIT_MILLIS_MAX));
+        node.served().replica().store().state().users().awaitReported();
+        return given.getValue().value();
+    }
+
+    @Override
+    public <Q, A> CompletableFuture<A> askAny(Tenant tenant, FeedRpc<Q, A> message, int shard, Q question, int bytes) {
+        return start(tenant, 2L * bytes, () -> ask(message, shard, question, bytes));
+    }
+
+    @Override
+    public boolean isSettled(ShardReplica replica, long revision, List<byte[]> keys) {
+        return replica.isServing()
+                && replica.store().revision() >= revision
+                && prepared(replica, keys).isEmpty();
+    }
+
+    private static List<KeyRange> prepared(ShardReplica replica, List<byte[]> keys) {
+        PreparedKeys prepared = ShardParts.view(replica).prepared();
+        long before = replica.store().revision();
+        return keys.stream()
+                .filter(key -> prepared.mayHave(key, before))
+                .map(key -> KeyRange.closed(key, key))
+                .toList();
+    }
+
+    @Override
+    public <A> A readSettled(
+            Tenant tenant, ShardReplica replica, long revision, List<byte[]> keys, Supplier<@Nullable A> read) {
+        if (!replica.isServing()) {
+            throw new Refusal();
+        }
+        long deadlineNanos = peers().in(FeedRpc.WAIT_MILLIS_MAX / 2).nanos();
+        Tasks.await(done -> replica.awaitRevision(revision, deadlineNanos, done));
+        CompletableFuture<Empty> finished = new CompletableFuture<>();
+        Runnable cancel = ShardParts.view(replica)
+                .prepared()
+                .await(prepared(replica, keys), () -> finished.complete(Empty.EMPTY));
+        if (!peers().in(FeedRpc.WAIT_MILLIS_MAX).await(finished)) {
+            cancel.run();
+            throw new Refusal();
+        }
+        return Tasks.join(this.<A>onPool(
+                tenant, result -> result.accept(Optional.ofNullable(read.get()).orElseThrow(Refusal::new))));
+    }
+
+    @Override
+    public int majorityOthers(int shard) {
+        return shards.router().majorityOthers(shard);
+    }
+
+    @Override
+    public void countApplied(Tenant tenant, Confirmed revision, int wanted, long deadlineNanos, IntConsumer counted) {
+        shards.router()
+                .countApplied(tenant, revision.range().id(), revision.revision(), wanted, deadlineNanos, counted);
+    }
+
+    @Override
+    public String withoutLeader(int shard) {
+        return shard == Descriptor.ROOT ? RemoteRanges.super.withoutLeader(shard) : Outage.of(shard);
     }
 
     /** Returns whether a question or an answer of this size needs memory of the allocator. */
@@ -295,7 +377,7 @@ public final class ShardLogs implements RangeLogs {
     }
 
     /** Runs a read that may wait for the disk. It passes its result on, or throws. */
-    public <T> CompletableFuture<T> onPool(Tenant tenant, Consumer<Consumer<T>> read) {
+    <T> CompletableFuture<T> onPool(Tenant tenant, Consumer<Consumer<T>> read) {
         CompletableFuture<T> result = new CompletableFuture<>();
         boolean begun = node.pool().begin(tenant, () -> {
             try {

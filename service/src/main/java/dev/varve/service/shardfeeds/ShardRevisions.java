@@ -136,7 +136,7 @@ final class ShardRevisions {
 
     private void confirmOnce() {
         List<Asker> earlier = new ArrayList<>(askers); // Later ones need a round that begins after their call.
-        Confirmed confirmed = logs.isGone(shard) ? null : REVISION.ask(logs, shard, CURRENT, 0);
+        Confirmed confirmed = logs.isGone(shard) ? null : logs.ask(REVISION, shard, CURRENT, 0);
         earlier.forEach(asker -> asker.answer.complete(confirmed));
         askers.removeIf(asker -> asker.answer.isDone());
     }

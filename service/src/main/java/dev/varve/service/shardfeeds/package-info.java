@@ -11,9 +11,7 @@
  *   <li>{@link dev.varve.service.shardfeeds.ShardLogs} has what all readers of a node share. That includes the {@code
  *       ShardRevisions} of each shard: its ReadIndex rounds, its raises, and the wait for its next write.
  *   <li>{@code WatchStart} finds the position at which a watch begins, unless it is among the {@code LostPositions}.
- *   <li>{@link dev.varve.service.shardfeeds.FeedRpc} declares a message that any replica answers, or declines with a
- *       {@link dev.varve.service.shardfeeds.Refusal}. {@code PageCall} fetches a page with one, and {@code PastStrings}
- *       a chunked string.
+ *   <li>{@code PageCall} fetches a page from any replica, and {@code PastStrings} a chunked string.
  * </ol>
  */
 @NullMarked

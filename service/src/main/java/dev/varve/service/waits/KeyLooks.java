@@ -12,28 +12,23 @@ import dev.varve.redis.RedisCommands;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
-import dev.varve.replication.rpc.Empty;
-import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.NodeLogs;
+import dev.varve.service.feeds.RemoteRanges;
 import dev.varve.service.shardfeeds.FeedRpc;
 import dev.varve.service.shardfeeds.Refusal;
 import dev.varve.service.shardfeeds.ShardLogs;
-import dev.varve.sharding.protocol.PreparedKeys;
-import dev.varve.sharding.replicas.ShardHost;
-import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -98,6 +93,11 @@ final class KeyLooks {
             return demands.stream().flatMap(demand -> demand.keys().stream()).toList();
         }
 
+        /** Returns the keys whose prepared writes the look must wait for. */
+        List<byte[]> awaitedKeys() {
+            return key.length > 0 ? List.of() : keys();
+        }
+
         List<Arguments> commands() {
             return demands.stream().map(Demand::arguments).toList();
         }
@@ -132,7 +132,7 @@ final class KeyLooks {
         this.logs = logs;
         this.keys = keys;
         this.follower = follower;
-        ShardHost host = ShardHost.of(logs.served());
+        NodeHost host = logs.served().host();
         if (host != null) {
             LOOK.serve(
                     host, (replica, asked) -> host.peers().tasks().start(asked.tenant, () -> answer(replica, asked)));
@@ -146,12 +146,12 @@ final class KeyLooks {
 
     /** Runs a quick task after a delay, if looks {@link #mayBeRemote}. */
     void later(Runnable task, long millis) {
-        shards().later(task, millis);
+        remote().later(task, millis);
     }
 
-    private ShardLogs shards() {
-        if (logs.ranges() instanceof ShardLogs shards) {
-            return shards;
+    private RemoteRanges remote() {
+        if (logs.ranges() instanceof RemoteRanges remote) {
+            return remote;
         }
         throw new Refusal();
     }
@@ -207,7 +207,9 @@ final class KeyLooks {
         Sight sight = null;
         try {
             Replica replica = logs.ranges().replica(place.shard);
-            if (replica != null && (place.shard == Descriptor.ROOT || isReady((ShardReplica) replica, question))) {
+            if (replica != null
+                    && (place.shard == Descriptor.ROOT
+                            || remote().isSettled((ShardReplica) replica, question.revision, question.awaitedKeys()))) {
                 sight = read(replica, question);
             } else {
                 ask(place, question, outcome);
@@ -224,25 +226,6 @@ final class KeyLooks {
             }
         }
         outcome.ended(sight, null);
-    }
-
-    /** Returns whether a replica can answer without a wait. */
-    private static boolean isReady(ShardReplica replica, Question question) {
-        return replica.isServing()
-                && replica.store().revision() >= question.revision
-                && prepared(replica, question).isEmpty();
-    }
-
-    private static List<KeyRange> prepared(ShardReplica replica, Question question) {
-        if (question.key.length > 0) {
-            return List.of();
-        }
-        PreparedKeys prepared = ShardParts.view(replica).prepared();
-        long before = replica.store().revision();
-        return question.keys().stream()
-                .filter(key -> prepared.mayHave(key, before))
-                .map(key -> KeyRange.closed(key, key))
-                .toList();
     }
 
     /** Returns null if a split has taken a key away. */
@@ -275,28 +258,13 @@ final class KeyLooks {
         Question sent = question.about(question.commands());
         int bytes = sent.key.length
                 + sent.commands().stream().mapToInt(Arguments::encodedBytes).sum();
-        var _ = shards().start(sent.tenant, 2L * bytes, () -> LOOK.ask(shards(), place.shard, sent, bytes))
+        var _ = remote().askAny(sent.tenant, LOOK, place.shard, sent, bytes)
                 .whenComplete((sight, _) -> follower.execute(() -> outcome.ended(sight, null)));
     }
 
-    /** Reads once the replica has the revision, and the writes are finished that have prepared a key by then. */
-    private Sight answer(ShardReplica replica, Question question) {
-        if (!replica.isServing()) {
-            throw new Refusal();
-        }
-        long deadlineNanos = shards().peers().in(FeedRpc.WAIT_MILLIS_MAX / 2).nanos();
-        Tasks.await(done -> replica.awaitRevision(question.revision, deadlineNanos, done));
-        CompletableFuture<Empty> finished = new CompletableFuture<>();
-        Runnable cancel = ShardParts.view(replica)
-                .prepared()
-                .await(prepared(replica, question), () -> finished.complete(Empty.EMPTY));
-        if (!shards().peers().in(FeedRpc.WAIT_MILLIS_MAX).await(finished)) {
-            cancel.run();
-            throw new Refusal();
-        }
-        return Tasks.join(shards().<Sight>onPool(question.tenant, result -> {
-            result.accept(Optional.ofNullable(read(replica, question)).orElseThrow(Refusal::new));
-        }));
+    private Sight answer(ShardReplica replica, Question asked) {
+        return remote().readSettled(
+                        asked.tenant, replica, asked.revision, asked.awaitedKeys(), () -> read(replica, asked));
     }
 
     private static BodyWriter writeAll(BodyWriter out, List<Arguments> commands) {

@@ -3,8 +3,7 @@ package dev.varve.service.waits;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.feeds.RangeLogs.Confirmed;
-import dev.varve.sharding.ShardRouter;
-import dev.varve.sharding.Shards;
+import dev.varve.service.feeds.RemoteRanges;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -21,17 +20,18 @@ public final class ShardCopies {
     private static final long CONFIRM_NANOS_MIN = TimeUnit.SECONDS.toNanos(2);
 
     private final NodeLogs logs;
-    private final Shards shards;
 
     ShardCopies(NodeLogs logs) {
         this.logs = logs;
-        this.shards = Shards.of(logs.served());
     }
 
     /** Returns the count that the majorities guarantee. */
     public int certain() {
-        return logs.ranges().rangesIn(KeyRange.all()).stream()
-                .mapToInt(shard -> shards.router().majorityOthers(shard.id()))
+        if (!(logs.ranges() instanceof RemoteRanges shards)) {
+            return 0;
+        }
+        return shards.rangesIn(KeyRange.all()).stream()
+                .mapToInt(shard -> shards.majorityOthers(shard.id()))
                 .min()
                 .orElse(0);
     }
@@ -43,24 +43,25 @@ public final class ShardCopies {
      *     It is 0 if a shard does not answer
      */
     public void count(Tenant tenant, int wanted, long waitUntilNanos, IntConsumer counted) {
+        if (!(logs.ranges() instanceof RemoteRanges shards)) {
+            counted.accept(0);
+            return;
+        }
         long now = logs.nanos();
-        logs.ranges()
-                .confirm(List.of(KeyRange.all()), now + Math.max(waitUntilNanos - now, CONFIRM_NANOS_MIN), (all, _) -> {
-                    if (all.isEmpty()) {
-                        counted.accept(0);
-                    }
-                    ShardRouter router = shards.router();
-                    AtomicInteger least = new AtomicInteger(Integer.MAX_VALUE);
-                    AtomicInteger missing = new AtomicInteger(all.size());
-                    for (Confirmed each : all) {
-                        router.countApplied(
-                                tenant, each.range().id(), each.revision(), wanted, waitUntilNanos, count -> {
-                                    least.accumulateAndGet(count, Math::min);
-                                    if (missing.decrementAndGet() == 0) {
-                                        counted.accept(least.get());
-                                    }
-                                });
+        shards.confirm(List.of(KeyRange.all()), now + Math.max(waitUntilNanos - now, CONFIRM_NANOS_MIN), (all, _) -> {
+            if (all.isEmpty()) {
+                counted.accept(0);
+            }
+            AtomicInteger least = new AtomicInteger(Integer.MAX_VALUE);
+            AtomicInteger missing = new AtomicInteger(all.size());
+            for (Confirmed each : all) {
+                shards.countApplied(tenant, each, wanted, waitUntilNanos, count -> {
+                    least.accumulateAndGet(count, Math::min);
+                    if (missing.decrementAndGet() == 0) {
+                        counted.accept(least.get());
                     }
                 });
+            }
+        });
     }
 }

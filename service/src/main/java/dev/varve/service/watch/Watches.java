@@ -16,7 +16,6 @@ import dev.varve.service.feeds.LeaderContact;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.feeds.RangeLogs;
 import dev.varve.service.keys.KeyValueService;
-import dev.varve.sharding.protocol.Outage;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.time.Duration;
@@ -143,11 +142,7 @@ public final class Watches implements AutoCloseable {
     void checkLeader(KeyRange keys, long openedNanos, long nowNanos) {
         Descriptor silent = leader.silentIn(keys, openedNanos, nowNanos);
         if (silent != null) {
-            throw new ServiceException(
-                    ServiceException.Kind.NO_LEADER,
-                    silent.id() == Descriptor.ROOT
-                            ? "no leader confirms that this node has the newest writes"
-                            : Outage.of(silent.id()));
+            throw new ServiceException(ServiceException.Kind.NO_LEADER, ranges().withoutLeader(silent.id()));
         }
     }
 

@@ -34,7 +34,8 @@ final class RangeSizes {
     private RangeSizes() {}
 
     static void serve(ShardHost host) {
-        host.serveShards(CALL, (replica, range) -> host.peers().tasks().startOnDisk(() -> sample(replica, range)));
+        host.nodeHost()
+                .serveShards(CALL, (replica, range) -> host.peers().tasks().startOnDisk(() -> sample(replica, range)));
     }
 
     private static long sample(ShardReplica replica, KeyRange range) {

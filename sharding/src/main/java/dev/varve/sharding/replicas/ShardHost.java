@@ -12,7 +12,6 @@ import dev.varve.replication.node.RootReplica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
-import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.storage.Store;
@@ -27,10 +26,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -169,21 +166,6 @@ public final class ShardHost implements HostedGroups {
             }
         }
         return running;
-    }
-
-    /** Answers a message to each replica of a shard on this node, as long as the node runs. */
-    public <Q, A> void serveShards(Rpc<Q, A> rpc, BiFunction<ShardReplica, Q, CompletableFuture<A>> handler) {
-        host.listen(new NodeHost.Listener() {
-            @Override
-            public void started(ShardReplica replica) {
-                if (replica.shard() != 0) {
-                    replica.transport().handle(rpc.number(), rpc.handledBy(request -> handler.apply(replica, request)));
-                }
-            }
-
-            @Override
-            public void ended(ShardReplica replica) {}
-        });
     }
 
     /** Drops what this node keeps for its calls to shards that are gone. */

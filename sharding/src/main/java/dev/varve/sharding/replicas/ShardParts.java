@@ -88,8 +88,13 @@ public final class ShardParts implements HostedGroups.Follower {
     }
 
     @Override
+    public boolean knowsKeys() {
+        return view.trouble() == null;
+    }
+
+    @Override
     public boolean isRetired() {
-        return view.trouble() == null && view.descriptor().isRetired();
+        return knowsKeys() && view.descriptor().isRetired();
     }
 
     @Override
