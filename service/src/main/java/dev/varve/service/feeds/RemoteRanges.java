@@ -2,7 +2,6 @@ package dev.varve.service.feeds;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.service.shardfeeds.FeedRpc;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntConsumer;

@@ -3,6 +3,7 @@ package dev.varve.service.shardfeeds;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.Interest;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;

@@ -12,6 +12,7 @@ import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LogFeed;
 import dev.varve.service.feeds.LogFeeds;
 import dev.varve.service.feeds.NodeLogs;
+import dev.varve.service.feeds.Refusal;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
 import java.lang.reflect.Proxy;

@@ -10,7 +10,7 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.Demand;
 import dev.varve.redis.RedisCommands;
 import dev.varve.replication.rpc.Codec;
-import dev.varve.service.shardfeeds.FeedRpc;
+import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.waits.KeyLooks.Question;
 import dev.varve.service.waits.KeyLooks.Sight;
 import dev.varve.testkit.GoldenFile;

@@ -1,4 +1,4 @@
-package dev.varve.service.shardfeeds;
+package dev.varve.service.feeds;
 
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
