@@ -22,7 +22,6 @@ import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.feeds.Refusal;
 import dev.varve.service.feeds.RemoteRanges;
-import dev.varve.service.shardfeeds.ShardLogs;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
