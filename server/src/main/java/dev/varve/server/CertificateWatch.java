@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * The certificates of all ports. Renewed files are used without a restart, and the log says when a certificate will
  * expire soon, or has expired. Thread-safe.
  */
-final class CertificateWatch implements AutoCloseable {
+public final class CertificateWatch implements AutoCloseable {
 
     private static final Duration INTERVAL = Duration.ofSeconds(10);
 
@@ -33,7 +33,7 @@ final class CertificateWatch implements AutoCloseable {
      *
      * @throws StartupException if one does not work
      */
-    CertificateWatch(ServerOptions options, InstantSource clock) {
+    public CertificateWatch(ServerOptions options, InstantSource clock) {
         this.node = ofNode(options, clock);
         this.http = ofHttp(options, clock);
         this.thread = Executors.newSingleThreadScheduledExecutor(
@@ -98,7 +98,7 @@ final class CertificateWatch implements AutoCloseable {
         }
     }
 
-    void look() {
+    public void look() {
         watched.forEach(WatchedCertificate::look);
     }
 
@@ -107,7 +107,7 @@ final class CertificateWatch implements AutoCloseable {
     }
 
     /** Returns the certificates that new connections use. */
-    List<NodeProfile.Certificate> inUse() {
+    public List<NodeProfile.Certificate> inUse() {
         return watched.stream().map(WatchedCertificate::inUse).toList();
     }
 

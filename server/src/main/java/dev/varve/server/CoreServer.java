@@ -240,7 +240,7 @@ public final class CoreServer implements AutoCloseable {
     }
 
     /** The certificates of its ports. */
-    CertificateWatch certificates() {
+    public CertificateWatch certificates() {
         return certificates;
     }
 

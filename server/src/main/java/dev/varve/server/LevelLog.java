@@ -6,14 +6,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Logs the {@link ClusterLevel} at the start and whenever it rises, since that decides whether there is a way back. */
-final class LevelLog {
+public final class LevelLog {
 
     private static final Logger logger = LoggerFactory.getLogger(LevelLog.class);
 
     private final int maxLevel;
     private int logged = -1;
 
-    LevelLog(int maxLevel) {
+    public LevelLog(int maxLevel) {
         this.maxLevel = maxLevel;
     }
 
@@ -28,8 +28,7 @@ final class LevelLog {
     }
 
     /** Returns the line that is due, or null. */
-    @Nullable
-    String line(int level) {
+    public @Nullable String line(int level) {
         if (level == logged) {
             return null;
         }

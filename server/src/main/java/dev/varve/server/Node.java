@@ -69,7 +69,7 @@ public final class Node {
      * @param tls the TLS settings of new connections; null if the server has no certificate
      * @throws StartupException if a port cannot be opened. All ports are then closed again
      */
-    Node(
+    public Node(
             ServerOptions options,
             Environment environment,
             ReadPool pool,
@@ -151,7 +151,7 @@ public final class Node {
      * @param journal is started here, and closed with the ports
      * @param more metrics besides those of the ports and the store
      */
-    void serve(ServedStore served, Journal journal, @Nullable String adminSecret, List<Gauge> more) {
+    public void serve(ServedStore served, Journal journal, @Nullable String adminSecret, List<Gauge> more) {
         served.addListener(syncs);
         loops.network().traffic().explainBy(_ -> served.replica());
         NodeLogs logs = new NodeLogs(served, pool, environment.allocator());
@@ -280,7 +280,7 @@ public final class Node {
     }
 
     /** Closes the ports with their remaining connections, and then the features and the services. */
-    void close() {
+    public void close() {
         loops.close();
         features.forEach(Feature::close);
         OpenStore present = open;

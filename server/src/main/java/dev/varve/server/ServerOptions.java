@@ -205,12 +205,12 @@ public record ServerOptions(
         return Math.max(store.maxValueBytes(), 2L * store.maxBatchBytes());
     }
 
-    ValueLimits valueLimits() {
+    public ValueLimits valueLimits() {
         return new ValueLimits(maxValueBytes, ValueLimits.of(store).writeBytesMax(), maxStringBytes);
     }
 
     /** Returns the consistency of a read that names none. */
-    Consistency reads() {
+    public Consistency reads() {
         return readsByLease ? Consistency.LEASE : Consistency.LINEARIZABLE;
     }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Checks the addresses in the options of a server, and explains why a start has failed. Each message names the cause
  * and the remedy.
  */
-final class StartupChecks {
+public final class StartupChecks {
 
     private StartupChecks() {}
 
@@ -39,7 +39,7 @@ final class StartupChecks {
      *
      * @throws StartupException if the server would refuse one
      */
-    static void addresses(ServerOptions options) {
+    public static void addresses(ServerOptions options) {
         var _ = clientAddress(options, "--http", options.httpHost(), options.httpPort());
         ClusterSettings.Address resp = options.resp();
         if (resp != null) {

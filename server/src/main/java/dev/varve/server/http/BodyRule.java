@@ -6,7 +6,7 @@ import dev.varve.service.admin.UserAdmin;
 import dev.varve.storage.memory.Allocator;
 
 /** Whether and how a request's body is read, its maximum size, and the memory that it needs. */
-enum BodyRule {
+public enum BodyRule {
     /** The request needs no body. A short one is discarded, so that the connection can stay open. */
     NONE {
         @Override

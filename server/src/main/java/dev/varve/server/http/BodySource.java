@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /** Produces the body of an answer piece by piece, while the client receives it. Used by one thread at a time. */
-interface BodySource extends AutoCloseable {
+public interface BodySource extends AutoCloseable {
 
     /**
      * Writes the next piece.

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param range {@code If-Range}, or null
  * @param others true if there is any other such header
  */
-record Conditions(
+public record Conditions(
         @Nullable String match,
         @Nullable String noneMatch,
         boolean unmodifiedSince,
@@ -101,12 +101,12 @@ record Conditions(
      *
      * @param tag the ETag of the resource, which exists, without quotation marks; null if it has none
      */
-    boolean holdsMatch(@Nullable String tag) {
+    public boolean holdsMatch(@Nullable String tag) {
         return match == null || lists(match, tag, false);
     }
 
     /** Like {@link #holdsMatch} for {@code If-None-Match}, with the weak comparison. */
-    boolean holdsNoneMatch(@Nullable String tag) {
+    public boolean holdsNoneMatch(@Nullable String tag) {
         return noneMatch == null || !lists(noneMatch, tag, true);
     }
 

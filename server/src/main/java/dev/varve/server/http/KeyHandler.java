@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * Handles the reads of one connection, one after the other, and answers with the results from the service. Used only on
  * the connection's event loop.
  */
-final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
+public final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
 
     /**
      * The maximum size of a value that is sent in one piece. A larger one is counted against the memory for requests,
@@ -365,7 +365,7 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
      * @param rawBytes the length of a body of stored bytes; -1 for a body of the given media type
      * @param memoryBytes the memory that the answer needs
      */
-    void stream(Request next, BodySource source, String mediaType, long rawBytes, long memoryBytes) {
+    public void stream(Request next, BodySource source, String mediaType, long rawBytes, long memoryBytes) {
         tags.clear();
         if (!next.headOnly()) {
             withMemory(

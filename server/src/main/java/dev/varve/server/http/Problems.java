@@ -8,7 +8,7 @@ import dev.varve.service.ServiceException;
 import org.jspecify.annotations.Nullable;
 
 /** Converts failures into problem documents. */
-final class Problems {
+public final class Problems {
 
     private static final String TRY_AGAIN = "Try again later; nothing was changed.";
     private static final String SEE_MEMBERS =
@@ -138,7 +138,7 @@ final class Problems {
         return new Problem(ErrorCode.INTERNAL, "The request failed with an internal error.", SEE_LOG);
     }
 
-    static Problem of(ServiceException failure) {
+    public static Problem of(ServiceException failure) {
         return withReason(failure, ofKind(failure));
     }
 

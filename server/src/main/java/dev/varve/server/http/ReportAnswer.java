@@ -15,7 +15,7 @@ import java.util.function.Supplier;
  * An answer in JSON that other threads make as a whole. Its memory is reserved before that work begins, and is held
  * until the client has taken the last piece.
  */
-final class ReportAnswer implements BodySource {
+public final class ReportAnswer implements BodySource {
 
     /** A smaller answer is sent at once. */
     private static final int WHOLE_BYTES_MAX = 32 << 10;
@@ -38,7 +38,7 @@ final class ReportAnswer implements BodySource {
      * @param memoryBytes the most memory that the work needs
      * @param work begins the work, on the event loop. It may throw a {@link ServiceException}
      */
-    static void send(
+    public static void send(
             HttpConnection connection, Request request, long memoryBytes, Supplier<CompletionStage<byte[]>> work) {
         connection.keys().withMemory(memoryBytes, () -> {
             Executor suspended = connection.suspend(Refusals.deadlineExceeded());

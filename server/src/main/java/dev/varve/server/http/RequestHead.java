@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  * @param bodyChanger the header that makes the body something else than the value, or null. See
  *     {@link #bodyChanger(HttpHeaders)}
  */
-record RequestHead(
+public record RequestHead(
         String method,
         String path,
         String rawQuery,

@@ -4,7 +4,7 @@ import dev.varve.protocol.EntriesJson;
 import java.nio.ByteBuffer;
 
 /** Produces a large value that is already in memory, as raw bytes or as JSON. */
-final class ValueSource implements BodySource {
+public final class ValueSource implements BodySource {
 
     private final ByteBuffer value;
     private final long revision;
@@ -14,11 +14,11 @@ final class ValueSource implements BodySource {
         this.revision = revision;
     }
 
-    static BodySource raw(byte[] value, long revision) {
+    public static BodySource raw(byte[] value, long revision) {
         return raw(value, 0, value.length, revision);
     }
 
-    static BodySource raw(byte[] value, int from, int length, long revision) {
+    public static BodySource raw(byte[] value, int from, int length, long revision) {
         return new ValueSource(ByteBuffer.wrap(value, from, length), revision);
     }
 

@@ -4,7 +4,7 @@ import dev.varve.protocol.TopLoad;
 import org.jspecify.annotations.Nullable;
 
 /** The estimated reads, writes, bytes read and bytes written of some samples. Not thread-safe. */
-final class Amounts {
+public final class Amounts {
 
     /** The number of amounts. */
     static final int MEASURES = 4;
@@ -42,11 +42,11 @@ final class Amounts {
         return values[measure];
     }
 
-    double requests() {
+    public double requests() {
         return values[0] + values[1];
     }
 
-    void add(Amounts other) {
+    public void add(Amounts other) {
         for (int i = 0; i < MEASURES; i++) {
             values[i] += other.values[i];
             sampled[i] += other.sampled[i];
@@ -73,7 +73,7 @@ final class Amounts {
         return seen;
     }
 
-    TopLoad.Load load() {
+    public TopLoad.Load load() {
         return new TopLoad.Load(
                 Math.round(values[0]), Math.round(values[1]), Math.round(values[2]), Math.round(values[3]));
     }

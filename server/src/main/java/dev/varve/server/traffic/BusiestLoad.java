@@ -43,7 +43,7 @@ public final class BusiestLoad {
         }
     }
 
-    BusiestLoad(LongSupplier ticker, RandomGenerator random) {
+    public BusiestLoad(LongSupplier ticker, RandomGenerator random) {
         this.ticker = ticker;
         this.startNanos = ticker.getAsLong();
         this.random = random;
@@ -55,7 +55,7 @@ public final class BusiestLoad {
     }
 
     /** Adds a sample that stands for so many requests. */
-    synchronized void add(RequestFacts request, double weight, long nowNanos) {
+    public synchronized void add(RequestFacts request, double weight, long nowNanos) {
         if (request.access() == RequestFacts.Access.UNCOUNTED) {
             return;
         }

@@ -147,7 +147,7 @@ public final class Questions {
     }
 
     /** Asks some other nodes, and returns the answers that are not empty. It waits, so a task calls it. */
-    Map<String, byte[]> ask(List<String> nodes, Topic topic, byte[] question, long millis) {
+    public Map<String, byte[]> ask(List<String> nodes, Topic topic, byte[] question, long millis) {
         Peers peers = Objects.requireNonNull(served.host()).peers();
         Map<String, byte[]> answers =
                 new TreeMap<>(peers.all(nodes, NodeHost.NODE, CALL, body(topic, question), peers.in(millis))
