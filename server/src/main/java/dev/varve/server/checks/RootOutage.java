@@ -39,7 +39,7 @@ public final class RootOutage {
     public static String remedy(ClusterStatus status) {
         List<String> silent = silent(status);
         String start =
-                silent.isEmpty() ? "Check the network between the --raft addresses of the nodes." : Words.start(silent);
+                silent.isEmpty() ? "Check the network between the --raft addresses of the nodes." : FindingText.start(silent);
         return lacksMajority(status)
                 ? "Too few voters work to elect a leader. " + start + " " + recovery(status)
                 : "An election takes a few seconds, and needs most voters; 'varve cluster status' shows them. " + start;

@@ -8,7 +8,7 @@ import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.RepositoryStatus;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import java.time.Duration;
 import java.time.Instant;
@@ -114,7 +114,7 @@ public final class BackupChecks {
                         "failed-backup",
                         WARNING,
                         "The " + failure.task() + where + " has been failing for " + length(age) + ": "
-                                + Words.stopped(failure.message()),
+                                + FindingText.stopped(failure.message()),
                         "Remove the cause. The warning ends with the next success." + drop);
             }
         }
@@ -156,7 +156,7 @@ public final class BackupChecks {
             add(
                     "damaged-backup",
                     ERROR,
-                    "The last verification of the backups" + where + " found " + Words.count(damaged, "object")
+                    "The last verification of the backups" + where + " found " + FindingText.count(damaged, "object")
                             + " damaged or missing.",
                     "Run " + command("create") + ", which copies the files that the store still has. After that, run "
                             + verify + ". Other damage stays until a prune deletes it by its age.");
@@ -196,7 +196,7 @@ public final class BackupChecks {
             add(
                     "failed-drill",
                     WARNING,
-                    subject + " failed: " + Words.stopped(error),
+                    subject + " failed: " + FindingText.stopped(error),
                     "Remove the cause, or make a new backup. Then run " + again + ".");
         } else {
             add(
@@ -210,12 +210,12 @@ public final class BackupChecks {
 
     /** A time far in the future does not tell how old something is. */
     private static String ahead(Duration age) {
-        return " dated " + Words.length(age.abs()) + " ahead, so a clock was wrong.";
+        return " dated " + FindingText.length(age.abs()) + " ahead, so a clock was wrong.";
     }
 
     /** The clock of a command may be ahead. */
     private static String length(Duration time) {
-        return Words.length(time.isNegative() ? Duration.ZERO : time);
+        return FindingText.length(time.isNegative() ? Duration.ZERO : time);
     }
 
     private String command(String name) {

@@ -9,7 +9,7 @@ import dev.varve.protocol.ClusterStatus.Member;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.NodeReports;
 import dev.varve.server.checks.RootOutage;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -85,7 +85,7 @@ public final class ClusterChecks {
 
     private static List<Finding> member(Member member, ClusterStatus status, long overdueIndex) {
         String node = member.name();
-        String trouble = member.trouble() == null ? "." : ": " + Words.stopped(member.trouble());
+        String trouble = member.trouble() == null ? "." : ": " + FindingText.stopped(member.trouble());
         if (!member.reachable()) {
             return List.of(new Finding(
                     "silent-node",
@@ -129,7 +129,7 @@ public final class ClusterChecks {
                     WARNING,
                     node,
                     node + " is more than " + CommitHistory.SECONDS + " seconds behind, with "
-                            + Words.count(member.lag(), "log record") + " to apply" + trouble,
+                            + FindingText.count(member.lag(), "log record") + " to apply" + trouble,
                     "Wait if it is catching up; 'varve cluster status' shows its progress. Otherwise check its disk"
                             + " with 'iostat -x 1', its processors and its network."));
         }
@@ -186,7 +186,7 @@ public final class ClusterChecks {
                 expired ? ERROR : left.compareTo(CERTIFICATE_WARNING) < 0 ? WARNING : NOTE,
                 certificate.node(),
                 "The certificate of " + certificate.node() + " for " + (raft ? "other nodes" : "clients")
-                        + (expired ? " expired" : " expires in " + Words.length(left) + ",") + " on "
+                        + (expired ? " expired" : " expires in " + FindingText.length(left) + ",") + " on "
                         + certificate.expires().truncatedTo(ChronoUnit.SECONDS) + ".",
                 "Replace the file of " + (raft ? "--raft-tls-cert" : "--tls-cert") + ", or that of the authority if it"
                         + " expires first. A restart is not needed."));

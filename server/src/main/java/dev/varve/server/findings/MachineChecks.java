@@ -6,7 +6,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
 import dev.varve.protocol.NodeFacts;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
 import java.util.List;
@@ -161,7 +161,7 @@ public final class MachineChecks {
         if (micros == null || facts.syncs() < SYNCS_MIN) {
             return;
         }
-        String message = "An fsync takes " + Words.micros(micros) + " on " + node;
+        String message = "An fsync takes " + FindingText.micros(micros) + " on " + node;
         if (micros >= SLOW_SYNC_MICROS) {
             add(
                     "slow-fsync",

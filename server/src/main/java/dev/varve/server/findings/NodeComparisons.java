@@ -4,7 +4,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.NodeFacts;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -43,8 +43,8 @@ final class NodeComparisons {
                 "slow-disk",
                 WARNING,
                 slow.node(),
-                "The disk of " + slow.node() + " is slow: an fsync takes " + Words.micros(syncMicros(slow))
-                        + " there, and " + Words.micros(syncMicros(fastest)) + " on " + fastest.node() + ".",
+                "The disk of " + slow.node() + " is slow: an fsync takes " + FindingText.micros(syncMicros(slow))
+                        + " there, and " + FindingText.micros(syncMicros(fastest)) + " on " + fastest.node() + ".",
                 MachineChecks.SLOW_DISK_REMEDY + " To replace the disk, start " + slow.node() + " with an empty --data"
                         + " on another one. Until then, writes are slow whenever a majority needs " + slow.node()
                         + ". Reads on " + slow.node() + " can be slow too, so send readers to other nodes.");
@@ -78,7 +78,7 @@ final class NodeComparisons {
                         "clock",
                         WARNING,
                         offset.node,
-                        "The clock of " + offset.node + " is " + Words.length(ahead.abs())
+                        "The clock of " + offset.node + " is " + FindingText.length(ahead.abs())
                                 + (ahead.isNegative() ? " behind" : " ahead of") + " that of " + median.node + ".",
                         "Synchronize the clocks of all machines, as with 'timedatectl set-ntp true'. If most are"
                                 + " ahead at a start, keys and secrets expire early."));

@@ -5,7 +5,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.commands.users.User;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.PrefixMistakes;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import java.util.Collection;
 import java.util.List;
 
@@ -26,7 +26,7 @@ final class PrefixChecks {
                         "right-lacks-slash",
                         WARNING,
                         null,
-                        Words.numbered("User", names) + Words.COVERS_FURTHER_DATABASES,
+                        FindingText.numbered("User", names) + FindingText.COVERS_FURTHER_DATABASES,
                         "'varve user show' lists the rights. Give the right with a slash after the number by 'varve"
                                 + " user grant', and take the other one by 'varve user revoke'."));
     }

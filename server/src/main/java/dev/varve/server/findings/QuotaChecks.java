@@ -5,7 +5,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.PrefixMistakes;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import dev.varve.service.quotas.QuotaUse;
 import dev.varve.storage.io.ByteSizes;
 import java.util.ArrayList;
@@ -33,7 +33,7 @@ public final class QuotaChecks {
                     "quotas-unreadable",
                     ERROR,
                     node,
-                    "On " + node + " " + Words.stopped(trouble),
+                    "On " + node + " " + FindingText.stopped(trouble),
                     "Run 'varve scrub' on that node, and see docs/operations/repair.md."));
         }
         add(found, "quota-full", uses, use -> share(use) >= 1, "Writes are refused", SPACE_REMEDY);
@@ -72,7 +72,7 @@ public final class QuotaChecks {
                     "quota-lacks-slash",
                     WARNING,
                     null,
-                    Words.numbered("Quota", cut) + Words.COVERS_FURTHER_DATABASES,
+                    FindingText.numbered("Quota", cut) + FindingText.COVERS_FURTHER_DATABASES,
                     "'varve quota list' shows the prefix. Remove the quota with 'varve quota remove', and set it again"
                             + " with a slash after the number."));
         }
@@ -86,7 +86,7 @@ public final class QuotaChecks {
                     "quota-covers-nothing",
                     WARNING,
                     null,
-                    Words.numbered("Quota", idle) + ": No key has the prefix. A prefix is no pattern, and Redis"
+                    FindingText.numbered("Quota", idle) + ": No key has the prefix. A prefix is no pattern, and Redis"
                             + " database 0 has none.",
                     "'varve quota list' shows the prefix. Remove the quota with 'varve quota remove', and set it for"
                             + " the first bytes of the keys."));
@@ -119,7 +119,7 @@ public final class QuotaChecks {
         List<QuotaUse> concerned = uses.stream().filter(test).toList();
         if (!concerned.isEmpty()) {
             QuotaUse first = concerned.getFirst();
-            String names = Words.numbered(
+            String names = FindingText.numbered(
                     "Quota", concerned.stream().map(use -> use.quota().id()).toList());
             String figures = concerned.size() > 1
                     ? ""

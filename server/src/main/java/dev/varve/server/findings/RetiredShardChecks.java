@@ -7,7 +7,7 @@ import dev.varve.protocol.Finding;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShardStatus.Retired;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -52,13 +52,13 @@ final class RetiredShardChecks {
                 "shard-retired",
                 NOTE,
                 null,
-                are(ids) + " retired by a merge, but not deleted yet: " + Words.stopped(cause),
+                are(ids) + " retired by a merge, but not deleted yet: " + FindingText.stopped(cause),
                 "A retired shard is deleted by itself when that has ended. See the other findings.")));
         return found;
     }
 
     private static String are(List<Integer> ids) {
-        return Words.shards(ids) + (ids.size() == 1 ? " is" : " are");
+        return FindingText.shards(ids) + (ids.size() == 1 ? " is" : " are");
     }
 
     /** A job that the list lacks has ended before all that it has. */

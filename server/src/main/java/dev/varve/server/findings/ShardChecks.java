@@ -12,7 +12,7 @@ import dev.varve.protocol.ShardStatus.Obstacle;
 import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.TopLoad;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
@@ -84,7 +84,7 @@ final class ShardChecks {
     }
 
     private static String have(List<Shard> shards) {
-        return Words.shards(shards.stream().map(Shard::id).toList()) + (shards.size() == 1 ? " has" : " have");
+        return FindingText.shards(shards.stream().map(Shard::id).toList()) + (shards.size() == 1 ? " has" : " have");
     }
 
     private static <K> Map<K, List<Shard>> grouped(Stream<Shard> shards, Function<Shard, K> key) {
@@ -161,7 +161,7 @@ final class ShardChecks {
         String cause = switch (state) {
             case "silent" -> ", which is away.";
             case "missing" -> ", which lacks the data.";
-            default -> trouble == null ? ", where it has failed." : ", where it has failed: " + Words.stopped(trouble);
+            default -> trouble == null ? ", where it has failed." : ", where it has failed: " + FindingText.stopped(trouble);
         };
         String first = switch (state) {
             case "silent" ->
@@ -196,7 +196,7 @@ final class ShardChecks {
                                 .anyMatch(shard -> targets(status, shard).noneMatch(to -> fits(shard, to)))
                 ? ""
                 : " The balancer replaces " + when + " for "
-                        + Words.length(Duration.ofSeconds(balancer.replaceAfterSeconds())) + ".";
+                        + FindingText.length(Duration.ofSeconds(balancer.replaceAfterSeconds())) + ".";
     }
 
     private static long countSilent(List<Node> nodes) {
@@ -301,7 +301,7 @@ final class ShardChecks {
                 "shard-users",
                 ERROR,
                 null,
-                Words.shards(lacking) + (lacking.size() == 1 ? " has" : " have")
+                FindingText.shards(lacking) + (lacking.size() == 1 ? " has" : " have")
                         + " not confirmed the last change of users, secrets, quotas or functions. A removed user or"
                         + " secret may still work there.",
                 "Start the nodes of each shard, or repair their network to the leader of the cluster; 'varve shards"
@@ -317,7 +317,7 @@ final class ShardChecks {
                 "shard-users-unchecked",
                 NOTE,
                 null,
-                Words.shards(unknown) + " cannot be asked for the last change of users without a leader. If that change"
+                FindingText.shards(unknown) + " cannot be asked for the last change of users without a leader. If that change"
                         + " succeeded, every shard has it.",
                 "If it failed, a removed user or secret may still work on nodes that are cut off. Stop these nodes."));
     }
@@ -338,9 +338,9 @@ final class ShardChecks {
                                 "shard-prepared",
                                 ERROR,
                                 node,
-                                Words.shards(each.getValue()) + " on " + node
+                                FindingText.shards(each.getValue()) + " on " + node
                                         + (each.getValue().size() == 1 ? " has" : " have")
-                                        + " waited for more than " + Words.length(PREPARED_WARNING)
+                                        + " waited for more than " + FindingText.length(PREPARED_WARNING)
                                         + " for the outcome of a write from shard " + each.getKey()
                                         + ". Requests for the keys of that write fail.",
                                 "Shard " + each.getKey() + " needs a leader that " + node
@@ -398,8 +398,8 @@ final class ShardChecks {
                 age.compareTo(JOB_WARNING) < 0 ? NOTE : WARNING,
                 null,
                 "Job " + job.number() + " (" + job.kind() + (job.shard() == 0 ? "" : " of shard " + job.shard())
-                        + ") has run for " + Words.length(age) + copied
-                        + (job.note() == null ? "." : ": " + Words.stopped(job.note())),
+                        + ") has run for " + FindingText.length(age) + copied
+                        + (job.note() == null ? "." : ": " + FindingText.stopped(job.note())),
                 switch (job.kind()) {
                     case String kind
                     when kind.equals("split") && List.of("flush", "write").contains(job.step()) ->
@@ -442,8 +442,8 @@ final class ShardChecks {
                         ? NOTE
                         : WARNING,
                 obstacle.node(),
-                Words.stopped(parts[0]),
-                parts.length > 1 ? Words.stopped(parts[1]) : "See 'varve shards list'.");
+                FindingText.stopped(parts[0]),
+                parts.length > 1 ? FindingText.stopped(parts[1]) : "See 'varve shards list'.");
     }
 
     // ---- Load ----
@@ -474,7 +474,7 @@ final class ShardChecks {
                 most.getValue() < LOAD_WARNING_PER_SECOND || !divisible ? NOTE : WARNING,
                 null,
                 "Shard " + id + " gets " + Math.round(100 * Math.min(1, most.getValue() / total))
-                        + "% of the load, with " + Words.count(Math.round(most.getValue()), "request") + " a second.",
+                        + "% of the load, with " + FindingText.count(Math.round(most.getValue()), "request") + " a second.",
                 divisible
                         ? "The balancer splits a shard that stays above 1,000 requests a second. Otherwise 'varve top"
                                 + " --once' shows the middle of its load. Split there with 'varve shards split KEY',"

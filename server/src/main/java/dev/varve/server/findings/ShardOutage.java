@@ -3,7 +3,7 @@ package dev.varve.server.findings;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -73,7 +73,7 @@ final class ShardOutage {
                     + " addresses of the nodes that 'varve shards list' shows.";
         } else if (silent.size() + empty.size() == shard.replicas().size()) {
             return "No node that answers has a replica, so there is nothing to recover from. "
-                    + (silent.isEmpty() ? "Put back an old disk." : Words.start(silent))
+                    + (silent.isEmpty() ? "Put back an old disk." : FindingText.start(silent))
                     + " If all replicas are lost for good, " + restoreAlone(shard.id());
         } else if (2 * empty.size() >= voters.size()) {
             return "Too few replicas remain for an election, and only a leader can send the data again. Put back the"
@@ -91,7 +91,7 @@ final class ShardOutage {
     }
 
     private String repairs() {
-        return (silent.isEmpty() ? "" : Words.start(silent) + " ")
+        return (silent.isEmpty() ? "" : FindingText.start(silent) + " ")
                 + (failed.isEmpty()
                         ? ""
                         : "Check the disk of " + String.join(", ", failed) + ", and restart the server there. ");

@@ -6,7 +6,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.ReplicaComparison;
-import dev.varve.server.checks.Words;
+import dev.varve.server.checks.FindingText;
 import dev.varve.storage.Health;
 import java.util.List;
 
@@ -29,14 +29,14 @@ public final class StoreChecks {
                 REQUESTS_FAIL,
                 WARNING,
                 node,
-                "Requests fail on " + node + ": about " + Words.count(Math.max(1, Math.round(failures)), "request")
+                "Requests fail on " + node + ": about " + FindingText.count(Math.max(1, Math.round(failures)), "request")
                         + " a second.",
                 "'varve top' shows the load, and 'varve slow' where requests wait. The log of " + node
                         + " and the metric varve_requests_total name the errors."));
     }
 
     static List<Finding> health(String node, Health health) {
-        String refuses = node + " refuses writes: " + Words.stopped(health.detail());
+        String refuses = node + " refuses writes: " + FindingText.stopped(health.detail());
         return switch (health.state()) {
             case OK, CLOSED -> List.of(); // A closed store is being replaced, or its server stops.
             case DISK_FULL -> List.of(diskFull(node));
@@ -94,8 +94,8 @@ public final class StoreChecks {
 
     private static String describe(String node, List<DamageReport.Place> places) {
         DamageReport.Place first = places.getFirst();
-        return "The files of " + node + " are damaged in " + Words.count(places.size(), "place") + ", such as "
-                + first.file() + " at offset " + first.offset() + ": " + Words.stopped(first.reason());
+        return "The files of " + node + " are damaged in " + FindingText.count(places.size(), "place") + ", such as "
+                + first.file() + " at offset " + first.offset() + ": " + FindingText.stopped(first.reason());
     }
 
     /** Checks the last comparison that a node has made. A replica that could not be read is no difference. */

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** Each check on both sides of its limits. Each finding must also be in the manual. */
-class ChecksTest {
+public class ChecksTest {
 
     private static final Instant NOW = Instant.parse("2026-12-23T10:00:00Z");
     private static final long GIB = 1L << 30;
@@ -69,7 +69,7 @@ class ChecksTest {
                 node.machineMemoryBytes);
     }
 
-    static List<String> found(List<Finding> findings) {
+    public static List<String> found(List<Finding> findings) {
         for (Finding finding : findings) {
             assertThat(finding.message()).endsWith(".");
             assertThat(finding.remedy()).endsWith(".");

@@ -30,7 +30,7 @@ final class ArchiveLog {
         try {
             DurableEntries entries = state.durableEntries();
             if (!named) {
-                Failures.requireUnsharded(state);
+                BackupFailures.requireUnsharded(state);
             }
             long index = Math.min(from, entries.lastIndex());
             ArchiveRetention.Mark mark = entries.mark(index);
@@ -49,7 +49,7 @@ final class ArchiveLog {
                     store.incarnation(), wallMicros, wallMicros + aheadMicros, index, mark.term(), mark.timeMicros());
             return new LogBody(entries, head, store.revision(), archiver);
         } catch (IOException e) {
-            throw Failures.of("cannot read the log", e);
+            throw BackupFailures.of("cannot read the log", e);
         }
     }
 

@@ -60,7 +60,7 @@ final class BackupHolds {
             HeldFiles held = state.hold("backup-" + id, true);
             if (shards == null && state.isSharded()) { // The split has come meanwhile.
                 held.close();
-                throw Failures.sharded();
+                throw BackupFailures.sharded();
             }
             Map<String, ShippedFile> files = held.contents().files().stream()
                     .collect(Collectors.toMap(file -> file.name().toString(), file -> file));
@@ -69,7 +69,7 @@ final class BackupHolds {
             }
             return describe(id, held, state, shards == null ? List.of() : shards.get());
         } catch (IOException e) {
-            throw Failures.of("cannot hold the files of the store", e);
+            throw BackupFailures.of("cannot hold the files of the store", e);
         } finally {
             synchronized (this) {
                 making.remove(/* element */ shard);
@@ -133,7 +133,7 @@ final class BackupHolds {
         try {
             hold.held.use();
         } catch (IOException e) {
-            throw Failures.of("cannot read the file", e);
+            throw BackupFailures.of("cannot read the file", e);
         }
         return hold;
     }
@@ -165,7 +165,7 @@ final class BackupHolds {
                 hold.held.close();
             }
         } catch (IOException e) {
-            throw Failures.of("cannot remove the held files", e);
+            throw BackupFailures.of("cannot remove the held files", e);
         }
     }
 }

@@ -203,7 +203,7 @@ public final class BackupService {
         caller.require(Permission.BACKUP);
         ShardHost host = ShardHost.of(served);
         if (shard == null && host != null && host.isSharded()) {
-            throw Failures.sharded();
+            throw BackupFailures.sharded();
         }
         if (shard == null || shard == 0) {
             return served.replica();

@@ -32,7 +32,7 @@ final class HeldFileBody implements BackupBody {
                 throw new EOFException("the file has become shorter");
             }
         } catch (IOException e) {
-            throw Failures.of("cannot read " + file.name(), e);
+            throw BackupFailures.of("cannot read " + file.name(), e);
         }
         out.position(out.position() + length);
         position += length;

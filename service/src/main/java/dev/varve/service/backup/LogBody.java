@@ -56,7 +56,7 @@ final class LogBody implements BackupBody {
                 addNext();
             } catch (IOException e) {
                 if (index == firstIndex) {
-                    throw Failures.of("cannot read entry " + index + " of the log", e);
+                    throw BackupFailures.of("cannot read entry " + index + " of the log", e);
                 }
                 end();
             }

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A quota may evict only keys with a deadline. The hand then jumps over the {@link LastingRuns}. If the rest has too
  * few such keys, a further turn also walks the runs.
  */
-final class Eviction implements Job {
+final class Eviction implements QuotaJob {
 
     /** A step ends after so many keys, candidates, or bytes in the keys of the candidates. */
     private static final int STEP_KEYS = 8192;

@@ -64,7 +64,7 @@ final class LedPart {
     /** The action of the quota when the last count began. It decides which keys the count has picked. */
     private @Nullable WhenFull countedFor;
 
-    private @Nullable Job job;
+    private @Nullable QuotaJob job;
 
     /** Where the last count began; in the ledger, and in the store. */
     private Ledger.Mark begin = new Ledger.Mark(0, 0);
@@ -115,7 +115,7 @@ final class LedPart {
         if (job != null || nowNanos - pausedUntilNanos < 0) {
             return Need.NONE;
         }
-        Part part = ledger.own(range);
+        QuotaPart part = ledger.own(range);
         if (part == null) {
             return ledger.meter.hasWaiters() ? Need.URGENT : Need.FIRST;
         }
@@ -134,7 +134,7 @@ final class LedPart {
     /** Starts the job that the part needs. */
     void start(long nowNanos) {
         if (!startEviction(nowNanos)) {
-            Part part = ledger.own(range);
+            QuotaPart part = ledger.own(range);
             Quota quota = ledger.meter.quota();
             boolean wantsUses = quota.evicts() && ledger.mayBeFull(nowNanos);
             long expectedBytes = part != null && wantsUses ? Math.max(1, part.evictableBytes()) : 0;
@@ -146,7 +146,7 @@ final class LedPart {
 
     private boolean startEviction(long nowNanos) {
         Quota quota = ledger.meter.quota();
-        Part part = ledger.own(range);
+        QuotaPart part = ledger.own(range);
         if (part == null || !quota.evicts() || countedFor != quota.whenFull() || !isFresh(nowNanos)) {
             return false;
         }
@@ -164,7 +164,7 @@ final class LedPart {
 
     /** Takes a step of the job, if there is one. Returns whether another step can follow at once. */
     boolean step() {
-        Job running = job;
+        QuotaJob running = job;
         if (running == null) {
             if (!lastingRuns.isEmpty() && !isFresh(nanos())) {
                 lastingRuns = List.of();
@@ -172,12 +172,12 @@ final class LedPart {
             return false;
         }
         try {
-            Job.Next next = running.step();
-            if (next == Job.Next.NOTHING) {
+            QuotaJob.Next next = running.step();
+            if (next == QuotaJob.Next.NOTHING) {
                 job = null;
                 ended(running);
             }
-            return next != Job.Next.ANSWER;
+            return next != QuotaJob.Next.ANSWER;
         } catch (RuntimeException e) { // Such as damage, a full disk, or a lost leadership.
             if (!hasFailed && isStillLed()) {
                 logger.warn(
@@ -195,7 +195,7 @@ final class LedPart {
         }
     }
 
-    private void ended(Job done) {
+    private void ended(QuotaJob done) {
         if (done instanceof Eviction eviction) {
             hasFailed = false;
             hasFallenShort = eviction.hasFallenShort();

@@ -37,7 +37,7 @@ final class Ledger {
     record Mark(long writtenBytes, long changes) {}
 
     /** @param baseBytes the written bytes of the mark at which the count began */
-    private record Known(Part part, long baseBytes, boolean isOwn, long heardNanos) {
+    private record Known(QuotaPart part, long baseBytes, boolean isOwn, long heardNanos) {
 
         boolean isLed(long nowNanos) {
             return isOwn || nowNanos - heardNanos < SILENT_NANOS;
@@ -76,7 +76,7 @@ final class Ledger {
 
     // ---- The parts that this node leads ----
 
-    synchronized void counted(Part part, Mark begin, long nowNanos) {
+    synchronized void counted(QuotaPart part, Mark begin, long nowNanos) {
         put(new Known(part, begin.writtenBytes, true, nowNanos));
         hasNews = true;
     }
@@ -98,7 +98,7 @@ final class Ledger {
     }
 
     /** Returns the count that this node has made of a part; null if there is none, or another one has replaced it. */
-    synchronized @Nullable Part own(KeyRange range) {
+    synchronized @Nullable QuotaPart own(KeyRange range) {
         Known known = ownPart(range);
         return known == null ? null : known.part;
     }
@@ -120,25 +120,25 @@ final class Ledger {
 
     // ---- Other nodes ----
 
-    synchronized Report report() {
+    synchronized QuotaReport report() {
         long written = mark().writtenBytes;
-        return new Report(
+        return new QuotaReport(
                 meter.quota().prefix(),
                 meter.tally(),
                 parts.values().stream()
                         .filter(Known::isOwn)
-                        .map(known -> new Report.Led(known.part, written - known.baseBytes))
+                        .map(known -> new QuotaReport.Led(known.part, written - known.baseBytes))
                         .toList());
     }
 
     /** Returns the report with which an exchange begins. */
-    synchronized Report beginExchange() {
+    synchronized QuotaReport beginExchange() {
         hasNews = false;
         return report();
     }
 
     /** Notes that the other nodes have a report of this one, and that their answers have been merged. */
-    synchronized void endExchange(Report sent) {
+    synchronized void endExchange(QuotaReport sent) {
         sharedBytes = sent.tally().admittedBytes();
     }
 
@@ -148,7 +148,7 @@ final class Ledger {
                 || (isSharded && (meter.hasWaiters() || meter.tally().admittedBytes() - sharedBytes >= stepBytes()));
     }
 
-    synchronized void merge(String node, Report report, long nowNanos) {
+    synchronized void merge(String node, QuotaReport report, long nowNanos) {
         QuotaMeter.Tally now = report.tally();
         Peer former = peers.put(node, new Peer(now, nowNanos));
         QuotaMeter.Tally before = former == null ? QuotaMeter.Tally.NONE : former.tally;
@@ -156,7 +156,7 @@ final class Ledger {
         peersWrittenBytes += Math.abs(now.writtenBytes() - before.writtenBytes());
         peersChanges += Math.abs(now.changes() - before.changes());
         long written = mark().writtenBytes;
-        for (Report.Led led : report.parts()) {
+        for (QuotaReport.Led led : report.parts()) {
             if (ownPart(led.part().range()) == null) { // Otherwise a former leader has sent it.
                 put(new Known(led.part(), written - led.lagBytes(), false, nowNanos));
             }
@@ -267,7 +267,7 @@ final class Ledger {
         }
         List<Slice> slices = new ArrayList<>();
         for (Known known : parts.values()) {
-            Part part = known.part;
+            QuotaPart part = known.part;
             boolean isOfFormerQuota = part.lastingBytes() > 0 && !meter.quota().evictsOnlyExpiring();
             if (known.isLed(nowNanos) && (part.lacksUses() || isOfFormerQuota)) {
                 return 0;

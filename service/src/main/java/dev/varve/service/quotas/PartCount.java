@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>If the quota evicts only keys with a deadline, the count picks only those. It also finds the size of the others,
  * and the {@link LastingRuns}.
  */
-final class PartCount implements Job, KeySample.Visitor {
+final class PartCount implements QuotaJob, KeySample.Visitor {
 
     private static final int STEP_ENTRIES = 4096;
 
@@ -108,14 +108,14 @@ final class PartCount implements Job, KeySample.Visitor {
     }
 
     /** Returns the result, after the last step. */
-    Part part() {
+    QuotaPart part() {
         long[] uses = IntStream.range(0, picks.size())
                 .mapToLong(this::lastUse)
                 .sorted()
                 .toArray();
-        long[] slices = new long[uses.length == 0 ? 0 : Part.SLICES];
-        Arrays.setAll(slices, i -> uses[Math.ceilDiv((i + 1) * uses.length, Part.SLICES) - 1]);
-        return new Part(range, bytes, bytes - evictableBytes, keys, 0, slices);
+        long[] slices = new long[uses.length == 0 ? 0 : QuotaPart.SLICES];
+        Arrays.setAll(slices, i -> uses[Math.ceilDiv((i + 1) * uses.length, QuotaPart.SLICES) - 1]);
+        return new QuotaPart(range, bytes, bytes - evictableBytes, keys, 0, slices);
     }
 
     /** Returns the quota for which the part was counted. */

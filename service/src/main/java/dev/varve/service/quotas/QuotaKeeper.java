@@ -79,7 +79,7 @@ public final class QuotaKeeper implements AutoCloseable {
 
     private record Place(Ledger ledger, Replica replica, KeyRange range) {}
 
-    final Exchange exchange;
+    final QuotaExchange exchange;
     final RandomGenerator random;
     final AtomicLong evictedKeys;
     private final ServedStore served;
@@ -127,7 +127,7 @@ public final class QuotaKeeper implements AutoCloseable {
         this.readers = readers;
         this.random = new SplittableRandom(environment.ticker().nanos());
         this.evictedKeys = evictedKeys;
-        this.exchange = new Exchange(this, served.view().node(), questions);
+        this.exchange = new QuotaExchange(this, served.view().node(), questions);
         this.idleUntilNanos = environment.ticker().nanos();
         this.retriedNanos = idleUntilNanos;
     }

@@ -93,8 +93,8 @@ final class EvictionTest {
         runJobs();
         List<KeyRange> runs = List.of(KeyRange.prefix(bytes("c/m")), KeyRange.prefix(bytes("c/z")));
         Eviction eviction = new Eviction(part, QUOTA, 3000, Long.MAX_VALUE, bytes("c/m2"), runs, false);
-        Job.Next[] next = {Job.Next.STEP};
-        run(() -> next[0] != Job.Next.NOTHING, () -> (next[0] = eviction.step()) == Job.Next.STEP);
+        QuotaJob.Next[] next = {QuotaJob.Next.STEP};
+        run(() -> next[0] != QuotaJob.Next.NOTHING, () -> (next[0] = eviction.step()) == QuotaJob.Next.STEP);
 
         assertThat(ledger.meter.tally().evictedKeys()).isEqualTo(3);
     }

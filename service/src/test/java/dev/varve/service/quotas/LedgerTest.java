@@ -38,8 +38,8 @@ final class LedgerTest {
 
     /** Enters a count whose slices were last used at successive times. */
     private void count(Ledger on, KeyRange range, long mebibytes, long firstUse) {
-        long[] uses = LongStream.range(firstUse, firstUse + Part.SLICES).toArray();
-        on.counted(new Part(range, mebibytes * MIB, 0, mebibytes, 0, uses), on.mark(), now);
+        long[] uses = LongStream.range(firstUse, firstUse + QuotaPart.SLICES).toArray();
+        on.counted(new QuotaPart(range, mebibytes * MIB, 0, mebibytes, 0, uses), on.mark(), now);
     }
 
     private void exchange() {
@@ -48,9 +48,9 @@ final class LedgerTest {
     }
 
     private void send(Ledger from, String node, Ledger to) {
-        Report report = from.beginExchange();
-        byte[] message = Report.writeAll(new BodyWriter(1), List.of(report)).bytes();
-        to.merge(node, Report.readAll(new BodyReader(message)).getFirst(), now);
+        QuotaReport report = from.beginExchange();
+        byte[] message = QuotaReport.writeAll(new BodyWriter(1), List.of(report)).bytes();
+        to.merge(node, QuotaReport.readAll(new BodyReader(message)).getFirst(), now);
         from.endExchange(report);
     }
 
@@ -101,7 +101,7 @@ final class LedgerTest {
     @Test
     void noShareIsKnownBeforeAllUsesAreAndNoneExceedsHalf() {
         count(a, LOW, 3200, 0);
-        b.counted(new Part(HIGH, MIB, 0, 1, 0, new long[0]), b.mark(), now);
+        b.counted(new QuotaPart(HIGH, MIB, 0, 1, 0, new long[0]), b.mark(), now);
         exchange();
         assertThat(a.shareBytes(LOW, now)).isZero();
 
@@ -115,14 +115,14 @@ final class LedgerTest {
         Quota expiring = new Quota(1, QUOTA.prefix(), QUOTA.maxBytes(), WhenFull.EVICT_EXPIRING);
         Ledger low = new Ledger(new QuotaMeter(expiring, () -> {}), 0);
         Ledger high = new Ledger(new QuotaMeter(expiring, () -> {}), 0);
-        low.counted(new Part(LOW, 300 * MIB, 300 * MIB, 1, 0, new long[0]), low.mark(), now);
+        low.counted(new QuotaPart(LOW, 300 * MIB, 300 * MIB, 1, 0, new long[0]), low.mark(), now);
         count(high, HIGH, 64, 0);
         send(low, "low", high);
         send(high, "high", low);
         assertThat(List.of(low.shareBytes(LOW, now), high.shareBytes(HIGH, now)))
                 .containsExactly(0L, 45 * MIB);
 
-        low.counted(new Part(LOW, 320 * MIB, 320 * MIB, 1, 0, new long[0]), low.mark(), now);
+        low.counted(new QuotaPart(LOW, 320 * MIB, 320 * MIB, 1, 0, new long[0]), low.mark(), now);
         send(low, "low", high);
         high.allow(true, false, now);
         assertThat(high.meter.admit(1, false, 0, () -> {})).isEqualTo(QuotaMeter.Verdict.FULL);
@@ -131,9 +131,9 @@ final class LedgerTest {
     @Test
     void aReportOfVersion04IsOneWithoutTheLastingBytes() {
         count(a, WHOLE, 300, 0);
-        byte[] message = Report.writeAll(new BodyWriter(1), List.of(a.report())).bytes();
+        byte[] message = QuotaReport.writeAll(new BodyWriter(1), List.of(a.report())).bytes();
         byte[] old = Arrays.copyOf(message, message.length - Long.BYTES);
-        b.merge("a", Report.readAll(new BodyReader(old)).getFirst(), now);
+        b.merge("a", QuotaReport.readAll(new BodyReader(old)).getFirst(), now);
         assertThat(b.use(now).evictableBytes()).isEqualTo(300 * MIB);
     }
 

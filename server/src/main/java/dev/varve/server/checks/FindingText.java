@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Locale;
 
 /** Formats the figures in findings. */
-public final class Words {
+public final class FindingText {
 
     /** Follows the names of the quotas or users whose prefix lacks its slash. */
     public static final String COVERS_FURTHER_DATABASES =
@@ -15,7 +15,7 @@ public final class Words {
 
     private static final int NAMED_MAX = 8;
 
-    private Words() {}
+    private FindingText() {}
 
     public static String micros(long micros) {
         return micros < 100 ? count(micros, "microsecond") : number(micros / 1e3) + " ms";

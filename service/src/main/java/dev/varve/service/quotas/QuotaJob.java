@@ -1,7 +1,7 @@
 package dev.varve.service.quotas;
 
 /** Work on one part, which the keeper does in short steps. Used by the keeper's thread. */
-interface Job {
+interface QuotaJob {
 
     /** What a job needs after a step. */
     enum Next {

@@ -11,7 +11,7 @@ import dev.varve.storage.KeyRange;
  *     each, the oldest first. Empty if the count has not asked for it
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-record Part(KeyRange range, long countedBytes, long lastingBytes, long keys, long evictedBytes, long[] uses) {
+record QuotaPart(KeyRange range, long countedBytes, long lastingBytes, long keys, long evictedBytes, long[] uses) {
 
     static final int SLICES = 32;
 
@@ -27,12 +27,12 @@ record Part(KeyRange range, long countedBytes, long lastingBytes, long keys, lon
         return countedBytes - lastingBytes;
     }
 
-    Part withLasting(long bytes) {
-        return new Part(range, countedBytes, bytes, keys, evictedBytes, uses);
+    QuotaPart withLasting(long bytes) {
+        return new QuotaPart(range, countedBytes, bytes, keys, evictedBytes, uses);
     }
 
-    Part less(long fewerKeys, long fewerBytes) {
-        return new Part(
+    QuotaPart less(long fewerKeys, long fewerBytes) {
+        return new QuotaPart(
                 range, countedBytes, lastingBytes, Math.max(0, keys - fewerKeys), evictedBytes + fewerBytes, uses);
     }
 

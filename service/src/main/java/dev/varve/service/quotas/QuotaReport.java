@@ -16,25 +16,25 @@ import java.util.Objects;
  * @param parts the parts that the node leads
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
+record QuotaReport(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
 
     /** @param lagBytes what all nodes have written under the prefix since the count began */
-    record Led(Part part, long lagBytes) {}
+    record Led(QuotaPart part, long lagBytes) {}
 
     /** The lasting bytes of all parts follow the last report. */
-    static BodyWriter writeAll(BodyWriter out, List<Report> reports) {
+    static BodyWriter writeAll(BodyWriter out, List<QuotaReport> reports) {
         out.i32(reports.size());
         reports.forEach(report -> report.write(out));
         reports.forEach(report -> report.parts.forEach(led -> out.i64(led.part.lastingBytes())));
         return out;
     }
 
-    static List<Report> readAll(BodyReader in) {
-        List<Report> reports = new ArrayList<>();
+    static List<QuotaReport> readAll(BodyReader in) {
+        List<QuotaReport> reports = new ArrayList<>();
         for (int left = in.i32(); left > 0; left--) {
             reports.add(read(in));
         }
-        for (Report report : reports) {
+        for (QuotaReport report : reports) {
             report.parts.replaceAll(led -> new Led(led.part.withLasting(in.i64Or(0)), led.lagBytes));
         }
         return reports;
@@ -48,7 +48,7 @@ record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
         out.i64(tally.evictedKeys()).i64(tally.refusedWrites()).i64(tally.slowedWrites());
         out.i32(parts.size());
         for (Led led : parts) {
-            Part part = led.part;
+            QuotaPart part = led.part;
             out.longBytes(Descriptor.start(part.range()))
                     .longBytes(Objects.requireNonNullElse(part.range().end(), new byte[0]));
             out.i64(part.countedBytes()).i64(part.keys()).i64(part.evictedBytes());
@@ -56,7 +56,7 @@ record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
         }
     }
 
-    private static Report read(BodyReader in) {
+    private static QuotaReport read(BodyReader in) {
         byte[] prefix = in.shortBytes();
         QuotaMeter.Tally tally = new QuotaMeter.Tally(in.i64(), in.i64(), in.i64(), in.i64(), in.i64(), in.i64());
         List<Led> parts = new ArrayList<>();
@@ -64,9 +64,9 @@ record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
             byte[] start = in.longBytes();
             byte[] end = in.longBytes();
             KeyRange range = new KeyRange(start, end.length == 0 ? null : end);
-            parts.add(new Led(new Part(range, in.i64(), 0, in.i64(), in.i64(), readNumbers(in)), in.i64()));
+            parts.add(new Led(new QuotaPart(range, in.i64(), 0, in.i64(), in.i64(), readNumbers(in)), in.i64()));
         }
-        return new Report(prefix, tally, parts);
+        return new QuotaReport(prefix, tally, parts);
     }
 
     static BodyWriter writeNumbers(BodyWriter out, long[] numbers) {

@@ -9,9 +9,9 @@ import dev.varve.storage.io.IoErrors;
 import java.io.IOException;
 
 /** Turns errors of the store into failures of requests. */
-final class Failures {
+final class BackupFailures {
 
-    private Failures() {}
+    private BackupFailures() {}
 
     /** @param what a clause such as "cannot read the log" */
     static ServiceException of(String what, IOException error) {

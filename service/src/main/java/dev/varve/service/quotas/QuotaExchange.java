@@ -20,9 +20,9 @@ import org.slf4j.LoggerFactory;
  * others, which answer with theirs. Reads are never sent. A leader that has candidates for eviction asks for them.
  * Thread-safe, but only the keeper's thread starts exchanges.
  */
-final class Exchange {
+final class QuotaExchange {
 
-    private static final Logger logger = LoggerFactory.getLogger(Exchange.class);
+    private static final Logger logger = LoggerFactory.getLogger(QuotaExchange.class);
 
     private static final int REPORTS = 1;
     private static final int READS = 2;
@@ -38,7 +38,7 @@ final class Exchange {
     private long regularNanos;
 
     /** @param peers null on a single server */
-    Exchange(QuotaKeeper keeper, String ownName, @Nullable Questions peers) {
+    QuotaExchange(QuotaKeeper keeper, String ownName, @Nullable Questions peers) {
         this.keeper = keeper;
         this.ownName = ownName;
         this.peers = peers;
@@ -62,8 +62,8 @@ final class Exchange {
         }
         startedNanos = nowNanos;
         regularNanos = isRegular ? nowNanos : regularNanos;
-        List<Report> sent = due.stream().map(Ledger::beginExchange).toList();
-        byte[] question = Report.writeAll(new BodyWriter(256).u8(REPORTS).text(ownName), sent)
+        List<QuotaReport> sent = due.stream().map(Ledger::beginExchange).toList();
+        byte[] question = QuotaReport.writeAll(new BodyWriter(256).u8(REPORTS).text(ownName), sent)
                 .bytes();
         running = keeper.waking(peers.askOthers(Questions.Topic.QUOTAS, question)
                 .thenAccept(answers -> {
@@ -84,7 +84,7 @@ final class Exchange {
     /** Enters the reports of another node. Returns the ledgers that they concern. */
     private List<Ledger> merge(String node, BodyReader in) {
         List<Ledger> concerned = new ArrayList<>();
-        for (Report report : Report.readAll(in)) {
+        for (QuotaReport report : QuotaReport.readAll(in)) {
             Ledger ledger = keeper.ledger(report.prefix());
             if (ledger != null) {
                 ledger.merge(node, report, keeper.nanos());
@@ -102,12 +102,12 @@ final class Exchange {
         BodyWriter question = new BodyWriter(Long.BYTES * hashes.length + 64).u8(READS);
         return peers.askOthers(
                         Questions.Topic.QUOTAS,
-                        Report.writeNumbers(question.shortBytes(meter.quota().prefix()), hashes)
+                        QuotaReport.writeNumbers(question.shortBytes(meter.quota().prefix()), hashes)
                                 .bytes())
                 .thenApply(answers -> {
                     long[] latest = ownReads(meter, hashes);
                     for (byte[] answer : answers.values()) {
-                        long[] times = Report.readNumbers(new BodyReader(answer));
+                        long[] times = QuotaReport.readNumbers(new BodyReader(answer));
                         Arrays.setAll(latest, i -> Math.max(latest[i], times[i]));
                     }
                     return latest;
@@ -128,8 +128,8 @@ final class Exchange {
         int kind = in.u8();
         if (kind == READS) {
             Ledger ledger = keeper.ledger(in.shortBytes());
-            long[] times = ownReads(ledger == null ? null : ledger.meter, Report.readNumbers(in));
-            return Report.writeNumbers(new BodyWriter(question.length), times).bytes();
+            long[] times = ownReads(ledger == null ? null : ledger.meter, QuotaReport.readNumbers(in));
+            return QuotaReport.writeNumbers(new BodyWriter(question.length), times).bytes();
         } else if (kind != REPORTS) {
             return new byte[0];
         }
@@ -137,7 +137,7 @@ final class Exchange {
         if (!concerned.isEmpty()) {
             keeper.wake();
         }
-        List<Report> own = concerned.stream().map(Ledger::report).toList();
-        return Report.writeAll(new BodyWriter(256), own).bytes();
+        List<QuotaReport> own = concerned.stream().map(Ledger::report).toList();
+        return QuotaReport.writeAll(new BodyWriter(256), own).bytes();
     }
 }
