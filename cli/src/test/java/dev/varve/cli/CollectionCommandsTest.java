@@ -14,7 +14,7 @@ import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
 import java.io.IOException;

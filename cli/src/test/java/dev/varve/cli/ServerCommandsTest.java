@@ -7,7 +7,7 @@ import dev.varve.client.Entry;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.client.PrefixCopy;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
 import java.io.RandomAccessFile;

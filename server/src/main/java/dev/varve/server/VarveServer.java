@@ -1,6 +1,14 @@
 package dev.varve.server;
 
+import dev.varve.backupserver.BackupFeature;
+import dev.varve.http.CoreServer;
+import dev.varve.http.Feature;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.insight.InsightFeature;
+import dev.varve.quotas.QuotaFeature;
+import dev.varve.redisserver.RedisFeature;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.shardserver.ShardFeature;
 import dev.varve.storage.Store;
 import dev.varve.storage.io.Environment;
 import java.net.InetSocketAddress;

@@ -1,6 +1,9 @@
 package dev.varve.server;
 
-import dev.varve.server.metrics.LoopMetrics;
+import dev.varve.http.Node;
+import dev.varve.http.metrics.LoopMetrics;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;

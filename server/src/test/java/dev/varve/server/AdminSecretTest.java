@@ -3,6 +3,7 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,9 @@
 package dev.varve.server;
 
-import dev.varve.server.http.Endpoints;
+import dev.varve.http.Node;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.routes.Endpoints;
+import dev.varve.redisserver.RedisFeature;
 import dev.varve.storage.io.Environment;
 import java.nio.file.Path;
 

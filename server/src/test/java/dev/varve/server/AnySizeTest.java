@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Store;

@@ -4,6 +4,7 @@ import static dev.varve.server.RawClient.head;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.BackupProgress;

@@ -2,6 +2,8 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;

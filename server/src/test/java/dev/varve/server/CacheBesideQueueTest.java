@@ -3,6 +3,7 @@ package dev.varve.server;
 import static dev.varve.server.QuotaClient.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -2,6 +2,8 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
+import dev.varve.insight.findings.Checkup;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.storage.Store;

@@ -2,6 +2,8 @@ package dev.varve.server;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.network.FreePort;
 import java.io.DataInputStream;

@@ -4,6 +4,10 @@ import static dev.varve.server.RawClient.head;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.Node;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.RedisFeature;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;

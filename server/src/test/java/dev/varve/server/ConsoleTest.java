@@ -2,6 +2,8 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.InsightOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.testkit.Eventually;

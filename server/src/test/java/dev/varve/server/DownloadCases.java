@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.resp.RedisSocket;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.util.ArrayList;

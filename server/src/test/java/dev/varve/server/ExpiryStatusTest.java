@@ -3,7 +3,9 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.storage.io.Environment;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;

@@ -5,6 +5,9 @@ import static dev.varve.server.RawClient.put;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -7,6 +7,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
+import dev.varve.insight.findings.Machine;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
@@ -14,7 +16,6 @@ import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.ReplicaComparison;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.findings.Machine;
 import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -3,7 +3,10 @@ package dev.varve.server;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
+import dev.varve.redisserver.resp.RedisSocket;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

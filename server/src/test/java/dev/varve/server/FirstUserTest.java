@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.users.Secret;
-import dev.varve.server.ServerOptions.FirstAdministrator;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.ServerOptions.FirstAdministrator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,6 +5,7 @@ import static dev.varve.server.SharedServer.assertProblem;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.Durability;
 import dev.varve.storage.WriteBatch;

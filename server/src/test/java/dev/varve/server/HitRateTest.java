@@ -3,7 +3,7 @@ package dev.varve.server;
 import static dev.varve.server.QuotaClient.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.testkit.MissingTool;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;

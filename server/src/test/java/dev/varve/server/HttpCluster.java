@@ -2,6 +2,8 @@ package dev.varve.server;
 
 import static dev.varve.server.RawClient.head;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.memory.Allocator;

@@ -5,6 +5,8 @@ import static dev.varve.server.RawClient.put;
 import static dev.varve.server.SharedServer.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.InsightOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.History;
 import dev.varve.protocol.HistorySeries;

@@ -5,6 +5,9 @@ import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.backupserver.RestoreEvent;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.Event;

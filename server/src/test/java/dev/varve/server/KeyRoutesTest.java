@@ -4,6 +4,7 @@ import static dev.varve.server.RawClient.head;
 import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
 import java.nio.file.Path;

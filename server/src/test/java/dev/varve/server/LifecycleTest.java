@@ -7,6 +7,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.http.StartupException;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;

@@ -3,8 +3,10 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,6 +1,7 @@
 package dev.varve.server;
 
-import dev.varve.server.net.EventLoopContext;
+import dev.varve.http.net.EventLoopContext;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;
 import java.util.List;

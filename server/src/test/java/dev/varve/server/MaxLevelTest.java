@@ -4,6 +4,8 @@ import static dev.varve.server.RawClient.head;
 import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.LevelLog;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.Routes;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;

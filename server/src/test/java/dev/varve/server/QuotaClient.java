@@ -2,10 +2,12 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.SpaceUsage;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.resp.RedisSocket;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;

@@ -3,7 +3,7 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.redisserver.resp.RedisSocket;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -3,7 +3,9 @@ package dev.varve.server;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.storage.Store;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -5,6 +5,9 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Outcome;
+import dev.varve.http.Node;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.RedisFeature;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;

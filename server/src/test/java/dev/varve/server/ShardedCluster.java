@@ -3,9 +3,11 @@ package dev.varve.server;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.commands.Sender;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.resp.RedisSocket;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;

@@ -4,6 +4,7 @@ import static dev.varve.server.RawClient.head;
 import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.InsightOptions;
 import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.SlowStage;
 import java.io.IOException;

@@ -7,11 +7,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.http.Node;
+import dev.varve.http.net.Connection;
+import dev.varve.http.net.EventLoopContext;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.TopLoad;
+import dev.varve.redisserver.RedisFeature;
 import dev.varve.replication.node.StandaloneStore;
-import dev.varve.server.net.Connection;
-import dev.varve.server.net.EventLoopContext;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;
 import dev.varve.storage.Durability;

@@ -3,6 +3,9 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.Node;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.RedisFeature;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.ClusterView.CertificateView;
 import dev.varve.replication.members.ClusterView.MemberView;

@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;

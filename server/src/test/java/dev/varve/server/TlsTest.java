@@ -5,6 +5,10 @@ import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.http.StartupException;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.memory.Purpose;
 import dev.varve.testkit.Eventually;

@@ -3,6 +3,8 @@ package dev.varve.server;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;

@@ -11,6 +11,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Sender;
+import dev.varve.http.options.Timeouts;
 import dev.varve.server.Uploader.Way;
 import dev.varve.sharding.catalogue.Job;
 import java.io.IOException;

@@ -10,6 +10,8 @@ import static dev.varve.server.Uploader.summary;
 import static dev.varve.server.Uploader.value;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.server.Uploader.Way;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;

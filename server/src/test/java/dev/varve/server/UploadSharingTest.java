@@ -12,6 +12,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.Uploader.Way;
 import dev.varve.storage.StoreOptions;

@@ -5,6 +5,8 @@ import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,6 +4,8 @@ import static dev.varve.server.RawClient.head;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.server.RawClient.Answer;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import java.io.IOException;

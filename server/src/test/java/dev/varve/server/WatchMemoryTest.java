@@ -6,7 +6,8 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
-import dev.varve.server.resp.RedisSocket;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;

@@ -4,8 +4,11 @@ import static dev.varve.server.RawClient.head;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
+import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;

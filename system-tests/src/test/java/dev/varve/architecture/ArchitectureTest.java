@@ -10,7 +10,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.varve.commands.offences.UnchargedCopies;
 import dev.varve.commands.offences.WholeHeap;
-import dev.varve.server.http.offences.StoreReader;
+import dev.varve.http.routes.offences.StoreReader;
 import dev.varve.service.offences.OwnCall;
 import dev.varve.storage.format.offences.Offences;
 import dev.varve.storage.index.offences.Higher;

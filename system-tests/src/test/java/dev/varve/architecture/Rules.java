@@ -186,7 +186,7 @@ final class Rules {
     private static ArchRule protocols() {
         return noClasses()
                 .that()
-                .resideInAnyPackage("dev.varve.server.http..", "dev.varve.server.resp..", "dev.varve.server.net..")
+                .resideInAnyPackage("dev.varve.http.routes..", "dev.varve.redisserver.resp..", "dev.varve.http.net..")
                 .should()
                 .dependOnClassesThat(resideInAnyPackage(
                                 packagesOf("storage"),

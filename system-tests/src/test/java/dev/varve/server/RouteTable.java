@@ -1,5 +1,8 @@
 package dev.varve.server;
 
+import dev.varve.http.Node;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.RedisFeature;
 import dev.varve.storage.io.Environment;
 import java.nio.file.Path;
 import java.util.List;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Failure;
-import dev.varve.server.ClusterSettings;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.io.IOException;
 import java.nio.file.Path;

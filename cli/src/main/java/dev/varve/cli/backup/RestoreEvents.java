@@ -1,5 +1,6 @@
 package dev.varve.cli.backup;
 
+import dev.varve.backupserver.RestoreEvent;
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.client.VarveClient;
@@ -7,7 +8,6 @@ import dev.varve.client.VarveException;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
-import dev.varve.server.RestoreEvent;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.varve.cli.doctor;
 
+import dev.varve.insight.findings.Checkup.StoredData;
 import dev.varve.protocol.DamageReport;
-import dev.varve.server.Checkup.StoredData;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;

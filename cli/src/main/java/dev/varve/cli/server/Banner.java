@@ -1,6 +1,6 @@
 package dev.varve.cli.server;
 
-import dev.varve.server.ClusterSettings;
+import dev.varve.http.options.ClusterSettings;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreStats;

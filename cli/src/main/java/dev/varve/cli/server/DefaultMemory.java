@@ -1,6 +1,6 @@
 package dev.varve.cli.server;
 
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.LazyMemory;
 import dev.varve.storage.io.MachineMemory;

@@ -2,7 +2,7 @@ package dev.varve.cli.server;
 
 import dev.varve.cli.CredentialFile;
 import dev.varve.cli.Usage;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package dev.varve.cli.server;
 
 import dev.varve.cli.Durations;
 import dev.varve.cli.Usage;
-import dev.varve.server.InsightOptions;
+import dev.varve.http.options.InsightOptions;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;

@@ -2,7 +2,7 @@ package dev.varve.cli.server;
 
 import dev.varve.cli.CredentialFile;
 import dev.varve.cli.Usage;
-import dev.varve.server.ClusterSettings;
+import dev.varve.http.options.ClusterSettings;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 import java.util.stream.Stream;

@@ -1,6 +1,6 @@
 package dev.varve.cli.server;
 
-import dev.varve.server.ClusterSettings;
+import dev.varve.http.options.ClusterSettings;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.regex.Pattern;

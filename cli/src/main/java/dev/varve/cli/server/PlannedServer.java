@@ -3,7 +3,7 @@ package dev.varve.cli.server;
 import dev.varve.cli.Console;
 import dev.varve.cli.Durations;
 import dev.varve.cli.Paths;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;

@@ -3,7 +3,7 @@ package dev.varve.cli.server;
 import dev.varve.cli.Durations;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
-import dev.varve.server.RespOptions;
+import dev.varve.http.options.RespOptions;
 import dev.varve.storage.io.ByteSizes;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;

@@ -6,7 +6,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.CredentialFile;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Usage;
-import dev.varve.server.ClientCertificate;
+import dev.varve.http.ClientCertificate;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisSentinels;

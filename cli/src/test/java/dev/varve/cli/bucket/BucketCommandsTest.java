@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
 import dev.varve.client.VarveClient;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;

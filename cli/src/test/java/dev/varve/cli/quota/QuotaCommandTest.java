@@ -3,7 +3,7 @@ package dev.varve.cli.quota;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.Shell;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;

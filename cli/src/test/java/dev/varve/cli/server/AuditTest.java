@@ -8,7 +8,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.service.AuditLog;
 import java.io.BufferedReader;

@@ -2,7 +2,7 @@ package dev.varve.cli.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.storage.StoreOptions;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;

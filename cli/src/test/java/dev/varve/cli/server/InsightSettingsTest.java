@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Usage;
-import dev.varve.server.InsightOptions;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.InsightOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.nio.file.Path;
 import java.time.Duration;

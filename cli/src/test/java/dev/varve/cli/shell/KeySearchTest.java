@@ -7,7 +7,7 @@ import dev.varve.cli.KeyEncoding;
 import dev.varve.cli.Shell;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.cli.ExitCode;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.QuotaList;
-import dev.varve.server.ClusterSettings;
-import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;

@@ -3,8 +3,8 @@ package dev.varve.cli.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.Shell;
-import dev.varve.server.ClusterSettings;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import java.nio.file.Files;

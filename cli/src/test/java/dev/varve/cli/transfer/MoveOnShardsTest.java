@@ -3,9 +3,9 @@ package dev.varve.cli.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
+import dev.varve.http.options.ClusterSettings;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.redis.StringItem;
-import dev.varve.server.ClusterSettings;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.network.FreePort;

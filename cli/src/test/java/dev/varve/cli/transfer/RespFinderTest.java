@@ -3,7 +3,7 @@ package dev.varve.cli.transfer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
-import dev.varve.server.RespOptions;
+import dev.varve.http.options.RespOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;

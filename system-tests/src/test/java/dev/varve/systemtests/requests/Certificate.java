@@ -1,6 +1,6 @@
 package dev.varve.systemtests.requests;
 
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ServerOptions;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.time.Duration;

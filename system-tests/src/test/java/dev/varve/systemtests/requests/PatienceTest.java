@@ -2,10 +2,10 @@ package dev.varve.systemtests.requests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.server.ClusterSettings;
-import dev.varve.server.ServerOptions;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.server.SimulatedTime;
-import dev.varve.server.Timeouts;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Change;
 import dev.varve.storage.Changes;

@@ -2,8 +2,8 @@ package dev.varve.systemtests.requests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.redisserver.resp.RedisTable;
 import dev.varve.server.RouteTable;
-import dev.varve.server.resp.RedisTable;
 import dev.varve.systemtests.requests.Division.Sending;
 import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.testkit.Seeds;

@@ -3,10 +3,10 @@ package dev.varve.systemtests.steps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.cli.CommandRun;
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ClusterSettings.Address;
+import dev.varve.http.options.ServerOptions;
 import dev.varve.replication.node.ServedStore;
-import dev.varve.server.ClusterSettings;
-import dev.varve.server.ClusterSettings.Address;
-import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.replicas.ReplicaReport;

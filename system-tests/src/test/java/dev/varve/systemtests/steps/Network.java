@@ -1,6 +1,6 @@
 package dev.varve.systemtests.steps;
 
-import dev.varve.server.ClusterSettings.Address;
+import dev.varve.http.options.ClusterSettings.Address;
 import dev.varve.testkit.network.Conditions;
 import dev.varve.testkit.network.FaultProxy;
 import dev.varve.testkit.network.Framing;

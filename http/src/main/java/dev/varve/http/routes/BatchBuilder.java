@@ -1,0 +1,308 @@
+package dev.varve.http.routes;
+
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.CollectionTypes;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.http.net.Refusals;
+import dev.varve.http.net.RequestMemory;
+import dev.varve.protocol.BatchJson;
+import dev.varve.protocol.BatchPutJson;
+import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.PrefixMistakes;
+import dev.varve.protocol.ProblemException;
+import dev.varve.service.RangeQuery;
+import dev.varve.service.RevisionToken;
+import dev.varve.service.SizeLimits;
+import dev.varve.service.keys.KeyValueService;
+import java.time.Duration;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Builds a write from the parsed conditions and changes of a batch. Checks their sizes, and reserves memory for them.
+ * Used by one thread.
+ */
+final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
+
+    /**
+     * The memory of an entry besides its key and value, for arrays and objects. Short entries need more memory than
+     * their JSON.
+     */
+    private static final int ENTRY_BYTES = 200;
+
+    /** The same for a condition, or a change that the leader computes. */
+    private static final int COMPUTED_BYTES = 600;
+
+    /** The same for a string of an item. */
+    private static final int STRING_BYTES = 64;
+
+    /** The same for a collection, besides its items. */
+    private static final int COLLECTION_BYTES = 2000;
+
+    /** An item becomes up to two rows, which take much more memory and time on the leader than their size suggests. */
+    private static final int ITEMS_MAX = 32_768;
+
+    /** The entries of one batch may take a third of the heap. */
+    private static final long ENTRIES_BYTES_MAX = Runtime.getRuntime().maxMemory() / 3;
+
+    /** Applying a deleted range takes time for each one before it, and all writes wait meanwhile. */
+    private static final int RANGES_MAX = 8192;
+
+    /** So much of that memory is reserved at once. Fewer entries need little. */
+    private static final int STEP_BYTES = 400 << 10;
+
+    /** The length of the longest counter. */
+    private static final int COUNTER_BYTES_MAX = 20;
+
+    private final CollectionTypes collections;
+    private final KeyValueService service;
+    private final SizeLimits limits;
+    private final FairBudget memory;
+    private final Tenant tenant;
+    private final long leaseBytes;
+    private final Write write = new Write();
+    private final BitSet operations = new BitSet();
+
+    /** The changes that are increments, by their index. */
+    private final BitSet increments = new BitSet();
+
+    private int conditions;
+    private int ranges;
+    private int itemCount;
+
+    /** The memory that the entries need. */
+    private long neededBytes;
+
+    private long entriesBytes;
+    private long sizeBytes;
+    private long largestBytes;
+
+    /**
+     * @param memory the budget of large requests
+     * @param tenant who is charged for the request
+     * @param leaseBytes the memory that the request holds already
+     */
+    BatchBuilder(KeyValueService service, SizeLimits limits, FairBudget memory, Tenant tenant, long leaseBytes) {
+        this.collections = service.collections();
+        this.service = service;
+        this.limits = limits;
+        this.memory = memory;
+        this.tenant = tenant;
+        this.leaseBytes = leaseBytes;
+    }
+
+    /** The write with everything that was added. */
+    Write write() {
+        return write;
+    }
+
+    /** The changes of the write that are increments, by their index. */
+    BitSet increments() {
+        return increments;
+    }
+
+    /** The memory that was reserved for its entries. */
+    long entriesBytes() {
+        return entriesBytes;
+    }
+
+    /** Releases that memory. */
+    void release() {
+        memory.release(tenant, entriesBytes);
+        entriesBytes = 0;
+    }
+
+    @Override
+    public int valueBytesMax() {
+        return limits.valueBytesMax();
+    }
+
+    // ---- Conditions ----
+
+    @Override
+    public void ifRevision(byte[] key, String revision) {
+        RevisionToken token = RevisionToken.parse(revision);
+        if (token == null) {
+            throw malformed("A \"revision\" in \"if\" is not a valid revision.");
+        }
+        condition(key, 0);
+        write.ifRevision(key, service.revisionOf(token));
+    }
+
+    @Override
+    public void ifExists(byte[] key, boolean exists) {
+        condition(key, 0);
+        if (exists) {
+            write.ifExists(key);
+        } else {
+            write.ifAbsent(key);
+        }
+    }
+
+    @Override
+    public void ifValue(byte[] key, byte[] value) {
+        condition(key, value.length);
+        write.ifValue(key, value);
+    }
+
+    private void condition(byte[] key, int valueBytes) {
+        if (++conditions > SizeLimits.CONDITIONS_MAX) {
+            throw malformed("There are more than " + SizeLimits.CONDITIONS_MAX + " conditions.");
+        }
+        add(key, valueBytes, COMPUTED_BYTES);
+    }
+
+    // ---- Changes ----
+
+    @Override
+    public void put(byte[] key, byte[] value) {
+        add(key, value.length, ENTRY_BYTES);
+        write.put(key, value);
+    }
+
+    @Override
+    public void put(byte[] key, byte[] value, Duration timeToLive) {
+        add(key, value.length, COMPUTED_BYTES);
+        operations.set(write.size());
+        write.put(key, value, timeToLive);
+    }
+
+    @Override
+    public void itemString(int bytes) {
+        if (bytes > limits.valueBytesMax()) {
+            throw Limits.valueTooLarge(bytes, limits);
+        }
+        count(Integer.BYTES + bytes, STRING_BYTES);
+    }
+
+    @Override
+    public void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+        addPart(key, items);
+        write.add(collections.writePart(key, typeOf(type), false, part == 0, micros(timeToLive), items));
+    }
+
+    @Override
+    public void mergePart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+        if (typeOf(type) == KeyType.STRING) {
+            throw malformed("A \"merge\" takes only collections, and no string.");
+        }
+        addPart(key, items);
+        write.add(collections.writePart(key, typeOf(type), true, part == 0, micros(timeToLive), items));
+    }
+
+    private static KeyType typeOf(String text) {
+        return KeyType.valueOf(text.toUpperCase(Locale.ROOT));
+    }
+
+    private static long micros(@Nullable Duration timeToLive) {
+        return timeToLive == null ? 0 : TimeUnit.MICROSECONDS.convert(timeToLive);
+    }
+
+    private void addPart(byte[] key, List<List<byte[]>> items) {
+        itemCount += items.size();
+        if (itemCount > ITEMS_MAX) {
+            throw Limits.tooManyEntries("The batch has more than " + ITEMS_MAX + " items of collections.", "");
+        }
+        add(key, 0, COLLECTION_BYTES);
+        items.forEach(_ -> count(0, ENTRY_BYTES));
+        operations.set(write.size());
+    }
+
+    @Override
+    public void increment(byte[] key, long by) {
+        add(key, COUNTER_BYTES_MAX, COMPUTED_BYTES);
+        increments.set(write.size());
+        operations.set(write.size());
+        write.increment(key, by);
+    }
+
+    @Override
+    public void delete(byte[] key) {
+        add(key, 0, ENTRY_BYTES);
+        write.delete(key);
+    }
+
+    @Override
+    public void deleteRange(byte @Nullable [] prefix, byte @Nullable [] start, byte @Nullable [] end, boolean all) {
+        if (prefix != null && (start != null || end != null)) {
+            throw malformed("A \"deleteRange\" has \"prefix\" and also \"start\" or \"end\".");
+        }
+        if (++ranges > RANGES_MAX) {
+            throw Limits.tooManyEntries("The batch deletes more than " + RANGES_MAX + " ranges.", "");
+        }
+        add(prefix != null ? prefix : start == null ? new byte[0] : start, 0, ENTRY_BYTES);
+        add(end == null ? new byte[0] : end, 0, ENTRY_BYTES);
+        RangeQuery range = prefix == null ? RangeQuery.between(bound(start), bound(end)) : RangeQuery.prefix(prefix);
+        Parameters.requireBounds(range, all);
+        if (prefix != null) {
+            PrefixMistakes.requireSafe(prefix);
+        }
+        write.deleteRange(range.asked());
+    }
+
+    /** An empty bound is none, as in {@link Parameters#rangeToDelete}. */
+    private static byte @Nullable [] bound(byte @Nullable [] text) {
+        return text == null || text.length == 0 ? null : text;
+    }
+
+    /** Checks the sizes of an entry, and of all so far. */
+    private void add(byte[] key, int valueBytes, int entryBytes) {
+        if (key.length > limits.keyBytesMax()) {
+            throw Limits.keyTooLarge(key.length, limits);
+        }
+        if (valueBytes > limits.valueBytesMax()) {
+            throw Limits.valueTooLarge(valueBytes, limits);
+        }
+        count((long) SizeLimits.CHANGE_BYTES + key.length + valueBytes, entryBytes);
+    }
+
+    /** Adds to the size of the write and to its memory. */
+    private void count(long bytes, int entryBytes) {
+        sizeBytes += bytes;
+        largestBytes = Math.max(largestBytes, bytes);
+        // One large value may exceed a batch, if little comes with it.
+        if (sizeBytes > limits.writeBytesMax() && sizeBytes - largestBytes > limits.writeBytesMax() / 8) {
+            throw Limits.batchTooLarge(-1, limits);
+        }
+        neededBytes += entryBytes;
+        if (neededBytes > ENTRIES_BYTES_MAX) {
+            throw Limits.tooManyEntries(
+                    "The entries of the batch need more than " + ENTRIES_BYTES_MAX + " bytes of memory.",
+                    ", or start the server with a larger --memory");
+        }
+        if (neededBytes % STEP_BYTES < entryBytes) {
+            reserveEntries();
+        }
+    }
+
+    /**
+     * Reserves memory for the next entries. A batch that already holds nearly all memory reserves no more, so that it
+     * can succeed when no other request is in progress.
+     */
+    private void reserveEntries() {
+        long bytes = STEP_BYTES;
+        if (leaseBytes + entriesBytes + bytes > memory.capacity()) {
+            return;
+        }
+        if (!RequestMemory.tryGrow(memory, tenant, bytes)) {
+            throw new ProblemException(
+                    Refusals.overloaded("There is not enough memory for a batch with this many entries."));
+        }
+        entriesBytes += bytes;
+    }
+
+    private static ProblemException malformed(String detail) {
+        return new ProblemException(
+                ErrorCode.MALFORMED_BODY, detail, "Correct the batch and send it again; nothing was changed.");
+    }
+
+    /** The indexes of the changes that are operations, and so have a result. */
+    BitSet operations() {
+        return operations;
+    }
+}

@@ -1,0 +1,144 @@
+package dev.varve.http.routes;
+
+import dev.varve.protocol.EntriesJson;
+import dev.varve.protocol.KeysJson;
+import dev.varve.protocol.LongValue;
+import dev.varve.service.keys.RangeEntries;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How a route writes the entries of a range. After each of the first three methods, {@link #drain} is called until it
+ * returns true.
+ */
+interface RangeForm {
+
+    /** Adds what stands before the first entry. */
+    void begin();
+
+    /** Adds the entry that a step has reached. Some are written to {@code out} at once. */
+    void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out);
+
+    /** Adds what follows the last entry. Returns false if that needs further steps, and so further calls. */
+    boolean end(RangeEntries entries);
+
+    /** Writes as much of it as fits; returns true if that is all. */
+    boolean drain(ByteBuffer out);
+
+    /** The answer of {@code GET /range}: an array of entries. */
+    final class Array implements RangeForm {
+
+        private final EntriesJson json = new EntriesJson();
+
+        @Override
+        public void begin() {
+            json.beginArray();
+        }
+
+        @Override
+        public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
+            LongValue chunks = entries.chunks();
+            if (chunks == null) {
+                json.entry(entries.key(), entries.value(), out);
+            } else {
+                json.longEntry(entries.key(), chunks);
+            }
+        }
+
+        @Override
+        public boolean end(RangeEntries entries) {
+            json.endArray();
+            return true;
+        }
+
+        @Override
+        public boolean drain(ByteBuffer out) {
+            return json.drain(out);
+        }
+    }
+
+    /** The answer of {@code GET /v1/keys}: a page of entries, which says where the next page begins. */
+    final class Page implements RangeForm {
+
+        /** What follows the key of an entry. */
+        enum Content {
+            NOTHING,
+            VALUE,
+            SIZE
+        }
+
+        static final long NOW = -1;
+
+        private final KeysJson json;
+        private final Content content;
+        private final long startMicros;
+        private byte @Nullable [] lastKey;
+
+        /**
+         * @param lines true for a line for each entry
+         * @param startMicros the time from which each time to live counts; {@link #NOW} for that of its entry
+         */
+        Page(Content content, boolean lines, long startMicros) {
+            this.startMicros = startMicros;
+            this.json = new KeysJson(lines);
+            this.content = content;
+        }
+
+        @Override
+        public void begin() {
+            json.begin();
+        }
+
+        @Override
+        public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
+            byte[] key = entries.key();
+            lastKey = key;
+            if (step == RangeEntries.Step.FOLDER) {
+                json.folder(key);
+                return;
+            }
+            long expiresInMillis =
+                    startMicros == NOW ? entries.expiresInMillis() : entries.expiresInMillisAt(startMicros);
+            if (content == Content.SIZE) {
+                boolean isString = step == RangeEntries.Step.STRING;
+                json.sized(
+                        key,
+                        isString ? null : entries.type().text(),
+                        isString ? 0 : entries.size(),
+                        entries.bytes(),
+                        entries.keyRevision().toString(),
+                        expiresInMillis);
+                return;
+            }
+            switch (step) {
+                case PART -> json.part(key, entries.type().text(), entries.part(), entries.items(), expiresInMillis);
+                case COLLECTION -> json.collection(key, entries.type().text(), entries.size(), expiresInMillis);
+                default -> {
+                    LongValue chunks = content == Content.VALUE ? entries.chunks() : null;
+                    if (chunks == null) {
+                        json.entry(key, content == Content.VALUE ? entries.value() : null, expiresInMillis, out);
+                    } else {
+                        json.longEntry(key, chunks, expiresInMillis);
+                    }
+                }
+            }
+        }
+
+        @Override
+        public boolean end(RangeEntries entries) {
+            RangeEntries.Step beyond = entries.stepBeyond();
+            if (beyond == RangeEntries.Step.PAUSE) {
+                return false;
+            }
+            json.end(
+                    beyond == RangeEntries.Step.END ? null : lastKey,
+                    entries.token().toString());
+            return true;
+        }
+
+        @Override
+        public boolean drain(ByteBuffer out) {
+            return json.drain(out);
+        }
+    }
+}

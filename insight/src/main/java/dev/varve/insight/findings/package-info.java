@@ -1,0 +1,11 @@
+/**
+ * The checks of {@code varve doctor} and of {@code /v1/admin/findings}.
+ *
+ * <p>A check is a function from measurements to findings, and touches nothing itself. {@link
+ * dev.varve.insight.findings.Machine} measures, and {@link dev.varve.insight.findings.Findings} runs the checks for a
+ * running server. {@code docs/operations/doctor.md} lists the findings and their limits.
+ */
+@NullMarked
+package dev.varve.insight.findings;
+
+import org.jspecify.annotations.NullMarked;

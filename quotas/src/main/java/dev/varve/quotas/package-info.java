@@ -1,0 +1,12 @@
+/**
+ * Keeps prefixes within their quotas: {@code docs/decisions/0072-quotas-are-counted-and-paced.md}. Each node has a
+ * {@link dev.varve.quotas.QuotaKeeper}. A <em>part</em> is the piece of a quota's prefix that one store has.
+ * The leader of that store counts the part, and evicts from it.
+ *
+ * <p>The <em>last use</em> of a key is its revision, or the time of its last read if that is later. That time is the
+ * store's revision, and on shards cluster time if that is later, since their revisions follow it.
+ */
+@NullMarked
+package dev.varve.quotas;
+
+import org.jspecify.annotations.NullMarked;

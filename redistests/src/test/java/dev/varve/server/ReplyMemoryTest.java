@@ -1,0 +1,251 @@
+package dev.varve.server;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
+
+import dev.varve.http.options.ClusterSettings;
+import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
+import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
+import dev.varve.testkit.Eventually;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Commands keep their arguments while they wait for the memory of their replies, or for {@code EXEC}. */
+@Tag("proof")
+@Timeout(120)
+class ReplyMemoryTest {
+
+    private static final int MIB = 1 << 20;
+
+    /** The requests have room for two of these, but not for three. */
+    private static final String VALUE = "x".repeat(8 * MIB);
+
+    private VarveServer server;
+    private RedisSocket first;
+    private RedisSocket second;
+
+    /** No deadline passes within the test's time. */
+    @BeforeEach
+    void start(@TempDir Path directory) throws IOException {
+        start(directory, 32 * MIB, 96 * MIB);
+    }
+
+    private void start(Path directory, long requestBytes, long heapBytes) throws IOException {
+        Environment real = Environment.system();
+        server = VarveServer.start(
+                ServerOptions.builder(directory)
+                        .http("127.0.0.1", 0)
+                        .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                        .requestMemoryBytes(requestBytes)
+                        .timeouts(Timeouts.defaults().withRequest(Duration.ofHours(1)))
+                        .build(),
+                new Environment(real.files(), real.ticker(), real.wallClock(), real.random(), heapBytes));
+        int port = Objects.requireNonNull(server.respAddress()).getPort();
+        first = new RedisSocket(port);
+        second = new RedisSocket(port);
+        assertThat(first.call("HSET", "hash", "a", VALUE)).isEqualTo(":1");
+        Accounts.awaitEmpty(server);
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        first.close();
+        second.close();
+        server.close();
+    }
+
+    @Test
+    void ofTwoCommandsThatWaitForEachOtherOneIsRefusedAndOneSucceeds() throws IOException {
+        first.call("SET", "a", VALUE);
+        first.call("SET", "b", VALUE);
+        Accounts.awaitEmpty(server);
+        Allocator allocator = Accounts.of(server);
+        try (Account work = allocator.open(Purpose.WORK)) {
+            work.await(allocator.sureBytes(Purpose.WORK), () -> {});
+            first.sendAll(List.of(List.of("GETSET", "a", VALUE)));
+            second.sendAll(List.of(List.of("GETSET", "b", VALUE)));
+            Eventually.until("both have their arguments", () -> allocator.usedBytes(Purpose.REQUEST) >= 16 * MIB);
+        }
+        assertThat(List.of(first.reply(), second.reply()))
+                .satisfiesExactlyInAnyOrder(
+                        reply -> assertThat(reply.contains(VALUE)).isTrue(),
+                        reply -> assertThat(reply.substring(0, 9)).isEqualTo("-LOADING "));
+    }
+
+    @Test
+    void aReplyThatCannotFitBesideItsArgumentsGetsAFinalError(@TempDir Path directory) throws IOException {
+        stop();
+        start(directory, 24 * MIB, 96 * MIB);
+        first.call("SET", "a", VALUE.substring(0, 7 * MIB));
+        first.call("MULTI");
+        first.call("HEXISTS", "hash", VALUE.substring(0, 7 * MIB));
+        first.call("HEXISTS", "hash", VALUE.substring(0, 7 * MIB));
+        first.call("MGET", "a", "a");
+        assertThat(first.call("EXEC")).contains("-ERR ", "beside the command's arguments", "--memory");
+    }
+
+    /** The keys take 8 MB and the reply 19, which is more than requests get together. */
+    @ParameterizedTest
+    @CsvSource({"0, 0, 0", "1, 0, 0", "0, 100, 0", "0, 0, 5000", "1, 100, 5000"})
+    void aReplyThatExceedsTheRestOfTheMemoryIsSentAndCounted(String database, int watched, int channels)
+            throws IOException {
+        String key = "k".repeat(4000);
+        String value = "v".repeat(10_000);
+        first.call("SELECT", database);
+        first.call("SET", key, value);
+        for (int i = 0; i < watched; i++) {
+            first.call("WATCH", "watched" + i);
+        }
+        for (int i = 0; i < channels; i++) {
+            second.call("SUBSCRIBE", "channel" + i);
+        }
+        List<String> command = new ArrayList<>(List.of("MGET"));
+        command.addAll(Collections.nCopies(2000, key));
+        first.sendAll(List.of(command));
+        Allocator allocator = Accounts.of(server);
+        Eventually.until("the reply has begun", () -> first.available() > 0);
+        assertThat(allocator.usedBytes(Purpose.REQUEST)).isGreaterThan(10 * MIB);
+
+        String reply = first.reply();
+        assertThat(reply.substring(0, 100)).startsWith("*2000");
+        assertThat(reply.length()).isGreaterThan(2000 * value.length());
+        first.close();
+        second.close();
+        Accounts.awaitEmpty(server);
+    }
+
+    /** Each field takes two regions of the heap. */
+    @Test
+    void aTransactionThatHoldsAllMemoryOfRequestsGetsItsReply() throws IOException {
+        first.call("SET", "a", VALUE.substring(0, 100_000));
+        first.call("MULTI");
+        for (int i = 0; i < 14; i++) {
+            first.call("HEXISTS", "hash", VALUE.substring(0, MIB));
+        }
+        first.call("GET", "a");
+        assertThat(first.call("EXEC")).startsWith("*15");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"EVAL", "EVAL_RO"})
+    void aLoneScriptIsNeverToldToTryAgain(String command) throws IOException {
+        String script = "return #ARGV[1] .. redis.call('hget', KEYS[1], 'a')";
+        for (int bytes = MIB - 100; bytes < 8 * MIB; bytes += MIB) {
+            Accounts.awaitEmpty(server);
+            String reply = first.call(command, script, "1", "hash", VALUE.substring(0, bytes));
+            assertThat(reply.contains(VALUE) ? "" : reply)
+                    .as("the error for an argument of %d bytes", bytes)
+                    .matches("|-ERR .*--memory.*");
+        }
+    }
+
+    @Test
+    void aLoneScriptWithManyArgumentsIsNeverToldToTryAgain() throws IOException {
+        for (int mebibytes = 1; mebibytes < 20; mebibytes++) {
+            Accounts.awaitEmpty(server);
+            String script = "local t = {} for i = 1, 2 * " + mebibytes + " do t[i] = ARGV[1] .. i end return #t";
+            List<String> command = new ArrayList<>(List.of("EVAL", script, "0"));
+            command.addAll(Collections.nCopies(7, VALUE.substring(0, MIB)));
+            assertThat(first.call(command.toArray(String[]::new))).doesNotStartWith("-LOADING");
+        }
+    }
+
+    @Test
+    void aLaterCommandOfAPipelineLeavesRoomForTheReplyOfAWrite() throws IOException {
+        first.call("RPUSH", "queue", VALUE);
+        Accounts.awaitEmpty(server);
+        Allocator allocator = Accounts.of(server);
+        CompletableFuture<Void> sent;
+        try (Account work = allocator.open(Purpose.WORK)) {
+            work.await(allocator.clientBytes() - 20 * MIB, () -> {});
+            sent = CompletableFuture.runAsync(() -> assertThatNoException()
+                    .isThrownBy(() -> first.sendAll(
+                            List.of(List.of("LPOP", "queue"), List.of("EVAL", "return #ARGV[1]", "0", VALUE)))));
+            Eventually.until("LPOP waits", () -> allocator.isWanted(Purpose.WORK));
+        }
+        String popped = first.reply();
+        assertThat(popped.contains(VALUE) ? "" : popped).isEmpty();
+        assertThat(first.reply()).isEqualTo(":" + VALUE.length());
+        sent.join();
+    }
+
+    @Test
+    void aScriptOrTransactionSetsAStringOfTheValueLimit() throws IOException {
+        assertThat(first.call("MSET", "a", VALUE, "b", "1")).isEqualTo("+OK");
+        assertThat(first.call("EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", "a", VALUE))
+                .isEqualTo("+OK");
+        first.call("MULTI");
+        first.call("SET", "a", VALUE);
+        first.call("EXPIRE", "a", "100");
+        assertThat(first.call("EXEC")).doesNotStartWith("-");
+    }
+
+    /** Its bytes are skipped, so they must not count as the input of its connection. */
+    @Test
+    void aCommandThatIsTooLargeGetsItsError() throws IOException {
+        assertThat(first.call("HSET", "hash", "a", VALUE.repeat(3))).startsWith("-ERR the command has ");
+    }
+
+    @Test
+    void anInlineCommandWaitsForTheMemoryOfItsWords() throws IOException {
+        Allocator allocator = Accounts.of(server);
+        try (Account others = allocator.open(Purpose.REQUEST)) {
+            others.charge(allocator.sureBytes(Purpose.REQUEST));
+            first.write(("RPUSH list" + " a".repeat(30_000) + "\r\n").getBytes(ISO_8859_1));
+            Eventually.until("the command waits", () -> allocator.isWanted(Purpose.REQUEST));
+        }
+        assertThat(first.reply()).isEqualTo(":30000");
+        first.write(("SET a \"" + "a ".repeat(200) + "\"\r\n").getBytes(ISO_8859_1));
+        assertThat(first.reply()).isEqualTo("+OK");
+        assertThat(first.call("STRLEN", "a")).isEqualTo(":400");
+    }
+
+    @Test
+    void aLoneTransactionDoesNotWaitForItsOwnMemory() throws IOException {
+        first.call("MULTI");
+        for (int i = 0; i < 7; i++) {
+            assertThat(first.call("EVAL", "return #ARGV[1]", "0", VALUE.substring(0, MIB)))
+                    .isEqualTo("+QUEUED");
+        }
+        assertThat(first.call("EXEC")).doesNotStartWith("-").contains(String.valueOf(MIB));
+    }
+
+    @Test
+    void aTransactionKeepsTheMemoryOfItsCommandFromARequestThatWaits() throws IOException {
+        Allocator allocator = Accounts.of(server);
+        try (Account others = allocator.open(Purpose.REQUEST);
+                Account waiting = allocator.open(Purpose.REQUEST)) {
+            others.charge(9 * MIB);
+            first.call("MULTI");
+            first.write(("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$" + VALUE.length() + "\r\n").getBytes(ISO_8859_1));
+            Eventually.until("the command has its memory", () -> allocator.usedBytes(Purpose.REQUEST) >= 17 * MIB);
+            waiting.await(9 * MIB, () -> {});
+
+            first.write((VALUE + "\r\n").getBytes(ISO_8859_1));
+
+            assertThat(first.reply()).isEqualTo("+QUEUED");
+        }
+        first.call("EXEC");
+    }
+}

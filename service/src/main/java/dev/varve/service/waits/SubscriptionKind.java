@@ -1,8 +1,0 @@
-package dev.varve.service.waits;
-
-/** What a subscription names. Each kind has its own set of names. */
-public enum SubscriptionKind {
-    CHANNEL,
-    PATTERN,
-    SHARD_CHANNEL
-}

@@ -1,0 +1,296 @@
+package dev.varve.server;
+
+import static dev.varve.server.RawClient.head;
+import static dev.varve.server.ShardedCluster.until;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertAll;
+
+import dev.varve.http.options.ServerOptions;
+import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.server.RawClient.Answer;
+import dev.varve.storage.format.ClusterLevel;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Clients that have seen a lost write are told to read again, with and without shards. */
+@Tag("proof")
+@Timeout(300)
+class ShardedLostWritesTest {
+
+    private static final String ABORTED = "*-1";
+
+    @TempDir
+    private Path directory = Path.of("");
+
+    /** Repeats a request while the answer is "try again". */
+    private static Answer call(InetSocketAddress server, String line, String body, String... headers) {
+        List<Answer> answers = new ArrayList<>();
+        until(line, () -> {
+            String more = String.join("", headers) + "Content-Length: " + body.length() + "\r\n";
+            try (RawClient client = new RawClient(server)) {
+                answers.add(client.exchange(head(line, more) + body));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            return answers.getLast().status() < 500;
+        });
+        return answers.getLast();
+    }
+
+    private static String put(InetSocketAddress server, String key, String value) {
+        Answer answer = call(server, "PUT /v1/key?key=" + key, value);
+        assertThat(answer.status()).as(answer.text()).isLessThan(300);
+        return answer.header("varve-revision");
+    }
+
+    private static Answer readAfter(InetSocketAddress server, String target, String revision) {
+        return call(server, "GET " + target, "", "Varve-Min-Revision: " + revision + "\r\n");
+    }
+
+    private static WatchClient watch(InetSocketAddress server, String prefix, String after) throws IOException {
+        while (true) {
+            WatchClient watch = new WatchClient(server, "?prefix=" + prefix + "&after=" + after);
+            if (watch.status() != 503) {
+                return watch;
+            }
+            watch.close();
+        }
+    }
+
+    private static void assertWatchIsLost(InetSocketAddress server, String prefix, String after) throws IOException {
+        try (WatchClient watch = watch(server, prefix, after)) {
+            assertThat(watch.status()).isEqualTo(410);
+        }
+    }
+
+    private static void assertResumes(InetSocketAddress server, String prefix, String after, String next)
+            throws IOException {
+        try (WatchClient watch = watch(server, prefix, after)) {
+            assertThat(watch.status()).isEqualTo(200);
+            assertThat(watch.write()).contains(next);
+        }
+    }
+
+    private static void copy(Path from, Path to) throws IOException {
+        try (Stream<Path> files = Files.walk(from)) {
+            for (Path file : files.toList()) {
+                Files.copy(file, to.resolve(from.relativize(file)));
+            }
+        }
+    }
+
+    /** Checks a store that had the price 10 at {@code kept}, and has lost the price 20. */
+    private static void assertPutBack(InetSocketAddress server, String kept, String lost) throws IOException {
+        assertWatchIsLost(server, "price", lost);
+        put(server, "price", "99");
+        String tag = ": \"" + lost + "\"\r\n";
+        assertThat(call(server, "GET /v1/key?key=price", "", "If-None-Match" + tag)
+                        .text())
+                .isEqualTo("99");
+        assertThat(call(server, "PUT /v1/key?key=price", "21", "If-Match" + tag).status())
+                .isEqualTo(412);
+        assertWatchIsLost(server, "price", lost);
+        assertThat(readAfter(server, "/v1/key?key=price", lost).text()).contains("may have been lost");
+        assertThat(readAfter(server, "/v1/key?key=price", kept).status()).isEqualTo(200);
+        assertResumes(server, "price", kept, "\"99\"");
+    }
+
+    private VarveServer start(String data) {
+        return VarveServer.start(ServerOptions.builder(directory.resolve(data))
+                .http("127.0.0.1", 0)
+                .build());
+    }
+
+    @Test
+    void aSingleServerStartsOnAnOldCopy() throws IOException {
+        String kept;
+        try (VarveServer server = start("data")) {
+            kept = put(server.httpAddress(), "price", "10");
+        }
+        copy(directory.resolve("data"), directory.resolve("copy"));
+        String lost;
+        try (VarveServer server = start("data")) {
+            lost = put(server.httpAddress(), "price", "20");
+            assertResumes(server.httpAddress(), "price", kept, lost);
+        }
+        try (VarveServer server = start("copy")) {
+            assertPutBack(server.httpAddress(), kept, lost);
+        }
+    }
+
+    @Test
+    void allNodesOfAClusterStartOnOldCopies() throws IOException {
+        Path data = directory.resolve("data");
+        String kept;
+        try (HttpCluster cluster = new HttpCluster(data, options -> options)) {
+            cluster.startAll();
+            awaitLevel(cluster);
+            kept = put(cluster.http("a"), "price", "10");
+            cluster.stop("a");
+            String elected = put(cluster.http("b"), "other", "");
+            assertThat(Long.parseLong(elected.split("-", -1)[1]))
+                    .as("an election skips no revision")
+                    .isLessThan(1000);
+        }
+        copy(data, directory.resolve("copy"));
+        String lost;
+        try (HttpCluster cluster = new HttpCluster(data, options -> options)) {
+            cluster.startAll();
+            lost = put(cluster.http("a"), "price", "20");
+            assertResumes(cluster.http("b"), "price", kept, lost);
+        }
+        try (HttpCluster cluster = new HttpCluster(directory.resolve("copy"), options -> options)) {
+            cluster.startAll();
+            assertPutBack(cluster.http("c"), kept, lost);
+        }
+    }
+
+    @Test
+    void allNodesOfAClusterWithShardsStartOnOldCopies() throws IOException {
+        Path data = directory.resolve("data");
+        String kept;
+        try (ShardedCluster cluster = ShardedCluster.start(data, 3, "m")) {
+            until(
+                    "the root has the level",
+                    () -> cluster.server("a").served().replica().level() == ClusterLevel.HIGHEST);
+            kept = put(cluster.http("a"), "price", "10");
+        }
+        copy(data, directory.resolve("copy"));
+        String lost;
+        try (ShardedCluster cluster = new ShardedCluster(data, 3, options -> options)) {
+            cluster.startAll();
+            lost = put(cluster.http("a"), "price", "20");
+            assertResumes(cluster.http("a"), "", kept, lost);
+        }
+        try (ShardedCluster cluster = new ShardedCluster(directory.resolve("copy"), 3, options -> options)) {
+            cluster.startAll();
+            assertWatchIsLost(cluster.http("a"), "", lost);
+            put(cluster.http("a"), "price", "99");
+            assertWatchIsLost(cluster.http("a"), "price", lost);
+            assertResumes(cluster.http("a"), "", kept, "\"99\"");
+            assertThat(readAfter(cluster.http("a"), "/v1/key?key=price", kept).status())
+                    .isEqualTo(200);
+        }
+    }
+
+    private static void awaitLevel(HttpCluster cluster) {
+        HttpCluster.NODES.forEach(node -> until(
+                node + " has the level",
+                () -> cluster.server(node).served().replica().level() == ClusterLevel.HIGHEST));
+    }
+
+    /** A connection that watches some keys, and the command for its transaction. */
+    private record Transaction(RedisSocket client, String watch, String command) {
+
+        String exec() throws IOException {
+            try (client) {
+                client.call("MULTI");
+                client.call(command.split(" ", -1));
+                return client.call("EXEC");
+            }
+        }
+    }
+
+    /** Watches each key of shard 2: for a read, for a write in that shard, and for a write whose home is shard 1. */
+    private static List<Transaction> watchAll(ShardedCluster cluster, String node) throws IOException {
+        List<Transaction> all = new ArrayList<>();
+        for (String key : List.of("x", "y", "z")) {
+            for (String command : List.of("GET w", "SET w 1", "MSET b 1 c 1")) {
+                String watch = (command.startsWith("MSET") ? "WATCH a " : "WATCH ") + key;
+                RedisSocket client = cluster.redis(node);
+                all.add(new Transaction(client, watch, command));
+                assertThat(client.call(watch.split(" ", -1))).isEqualTo("+OK");
+            }
+        }
+        return all;
+    }
+
+    private static void assertOnlyNewWatchesHold(List<Transaction> old, ShardedCluster cluster, String node)
+            throws IOException {
+        assertAll(old.stream()
+                .map(each -> () -> assertThat(each.exec()).as(each.toString()).isEqualTo(ABORTED)));
+        for (Transaction fresh : watchAll(cluster, node)) {
+            assertThat(fresh.exec()).as(fresh.toString()).startsWith("*1 ");
+        }
+    }
+
+    @Test
+    void aShardIsRecoveredFromAReplicaThatLacksAWrite() throws IOException {
+        try (ShardedCluster cluster = ShardedCluster.start(directory, 5, "m")) {
+            List<String> nodes = cluster.nodesOf(2);
+            String survivor = nodes.getFirst();
+            List<String> others = cluster.nodes().stream()
+                    .filter(node -> !nodes.contains(node))
+                    .toList();
+            String outsider = others.getFirst();
+            cluster.move(1, nodes.get(1), outsider);
+            cluster.move(1, nodes.get(2), others.getLast());
+            InetSocketAddress remote = cluster.http(outsider);
+            until(
+                    "the shard has the level",
+                    () -> requireNonNull(cluster.host(survivor).replica(2)).level() == ClusterLevel.HIGHEST);
+            put(remote, "large", "1".repeat(200_000)); // The smaller shard is the source of a merge.
+            put(remote, "y", "deleted later");
+            String kept = put(remote, "x", "old");
+            assertThat(call(cluster.http(survivor), "GET /v1/key?key=x", "").text())
+                    .isEqualTo("old");
+            until("the survivor has it", () -> {
+                long revision = Long.parseLong(kept.split("-", -1)[1]);
+                return requireNonNull(cluster.host(survivor).replica(2)).store().revision() >= revision;
+            });
+            cluster.stop(survivor);
+            String lost = put(remote, "x", "new");
+            put(remote, "z", "created");
+            assertThat(call(remote, "DELETE /v1/key?key=y", "").status()).isLessThan(300);
+            List<Transaction> held = watchAll(cluster, outsider);
+            List<Transaction> heldLonger = watchAll(cluster, outsider);
+            cluster.stop(nodes.get(1));
+            cluster.stop(nodes.get(2));
+            cluster.start(survivor);
+            String recover = "POST /v1/shards/recover?timeout=30s&shard=2&confirm=true&from=" + survivor;
+            until(recover, () -> call(remote, recover, "").status() < 300);
+
+            for (InetSocketAddress server : List.of(remote, cluster.http(survivor))) {
+                assertThat(call(server, "GET /v1/key?key=x", "").text()).isEqualTo("old");
+                assertWatchIsLost(server, "x", lost);
+                assertWatchIsLost(server, "", lost);
+                for (String target : List.of("/v1/key?key=x", "/v1/keys?prefix=x", "/v1/keys?prefix=")) {
+                    assertThat(readAfter(server, target, lost).text()).contains("may have been lost");
+                    assertThat(readAfter(server, target, kept).status()).isEqualTo(200);
+                }
+            }
+            assertOnlyNewWatchesHold(held, cluster, outsider);
+            String listed = call(remote, "GET /v1/keys?prefix=", "").header("varve-revision");
+            put(remote, "x", "later");
+            assertResumes(remote, "x", kept, "later");
+            assertResumes(remote, "", listed, "later");
+
+            cluster.merge(1, 2);
+            assertOnlyNewWatchesHold(heldLonger, cluster, outsider);
+
+            List<String> returning = nodes.subList(1, 3);
+            cluster.nodes().stream().filter(node -> !returning.contains(node)).forEach(cluster::stop);
+            returning.forEach(cluster::start);
+            until(
+                    "the old replicas have a leader",
+                    () -> returning.stream()
+                            .map(node -> cluster.host(node).replica(2))
+                            .allMatch(replica -> replica != null && replica.leader() != null));
+            assertThat(cluster.call(returning.getFirst(), "GET /v1/key?key=x&timeout=2s", null, "")
+                            .status())
+                    .as("a read of the replicas that have not heard of the recovery")
+                    .isEqualTo(503);
+        }
+    }
+}
