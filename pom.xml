@@ -119,7 +119,7 @@
       </dependency>
       <dependency>
         <groupId>dev.varve</groupId>
-        <artifactId>varve-commands</artifactId>
+        <artifactId>varve-sequencer</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -19,7 +19,7 @@
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-commands</artifactId>
+      <artifactId>varve-sequencer</artifactId>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

@@ -24,7 +24,7 @@
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-commands</artifactId>
+      <artifactId>varve-sequencer</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>

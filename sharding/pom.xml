@@ -20,7 +20,7 @@
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-commands</artifactId>
+      <artifactId>varve-sequencer</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
@@ -47,7 +47,7 @@
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-commands</artifactId>
+      <artifactId>varve-sequencer</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

@@ -4,7 +4,7 @@ import dev.varve.backup.encryption.EncryptionKey;
 import dev.varve.backup.repository.ObjectCipher;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.tasks.RepositoryContract;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;

@@ -2,7 +2,7 @@
 @SuppressWarnings({"module", "exports"}) // Only the command line, which is compiled later, sees the inner packages.
 module dev.varve.backup {
     requires transitive dev.varve.embedded;
-    requires dev.varve.commands;
+    requires dev.varve.sequencer;
     requires dev.varve.protocol;
     requires org.slf4j;
     requires tools.jackson.core;

@@ -6,7 +6,7 @@ module dev.varve.cli {
     requires ch.qos.logback.core;
     requires dev.varve.backup;
     requires dev.varve.client;
-    requires dev.varve.commands;
+    requires dev.varve.sequencer;
     requires dev.varve.protocol;
     requires dev.varve.redis;
     requires dev.varve.server;

@@ -6,7 +6,7 @@
  * told to let this module read the class path.
  */
 module dev.varve.replication {
-    requires transitive dev.varve.commands;
+    requires transitive dev.varve.sequencer;
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;
     requires io.netty.buffer;

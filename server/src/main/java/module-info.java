@@ -1,6 +1,6 @@
 /** One process that serves a store over the network. */
 module dev.varve.server {
-    requires dev.varve.commands;
+    requires dev.varve.sequencer;
     requires dev.varve.console;
     requires dev.varve.protocol;
     requires dev.varve.redis;

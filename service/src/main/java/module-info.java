@@ -1,6 +1,6 @@
 /** What a client can ask of a node, whatever the protocol. */
 module dev.varve.service {
-    requires transitive dev.varve.commands;
+    requires transitive dev.varve.sequencer;
     requires transitive dev.varve.protocol;
     requires transitive dev.varve.redis;
     requires transitive dev.varve.replication;

@@ -1,6 +1,6 @@
 /** Ranges of keys in several Raft groups: their catalogue, routing, splits and moves. */
 module dev.varve.sharding {
-    requires transitive dev.varve.commands;
+    requires transitive dev.varve.sequencer;
     requires transitive dev.varve.replication;
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;

@@ -2,7 +2,7 @@
 @SuppressWarnings("module") // The command line is compiled later, so javac cannot see it here.
 module dev.varve.transfer {
     requires transitive dev.varve.client;
-    requires dev.varve.commands;
+    requires dev.varve.sequencer;
     requires transitive dev.varve.protocol;
     requires dev.varve.redis;
     requires dev.varve.storage;

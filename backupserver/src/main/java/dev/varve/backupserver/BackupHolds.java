@@ -1,8 +1,8 @@
 package dev.varve.backupserver;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.BackupHold;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
 import dev.varve.storage.engine.ClusterTime;

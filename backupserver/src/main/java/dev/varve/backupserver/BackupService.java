@@ -1,6 +1,5 @@
 package dev.varve.backupserver;
 
-import dev.varve.commands.Consistency;
 import dev.varve.protocol.ArchiverVersion;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupOverview;
@@ -11,6 +10,7 @@ import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

@@ -1,8 +1,8 @@
 package dev.varve.embedded;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.collections.KeyRows;
-import dev.varve.commands.operations.ChunkedString;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.collections.KeyRows;
+import dev.varve.sequencer.operations.ChunkedString;
 import dev.varve.storage.ChunkedStrings;
 import dev.varve.storage.StoredKeys;
 

@@ -1,8 +1,8 @@
 package dev.varve.embedded;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Condition;
-import dev.varve.commands.operations.Operation;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Condition;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreOptions;

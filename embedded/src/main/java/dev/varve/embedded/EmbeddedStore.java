@@ -1,14 +1,14 @@
 package dev.varve.embedded;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.LocalSequencer;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.OverdueKeys;
-import dev.varve.commands.Sender;
-import dev.varve.commands.SequencerLimits;
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.operations.WrongType;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.LocalSequencer;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.OverdueKeys;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.SequencerLimits;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.operations.WrongType;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Entry;

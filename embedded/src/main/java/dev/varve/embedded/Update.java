@@ -2,13 +2,13 @@ package dev.varve.embedded;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.CommandRights;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.Operation;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.CommandRights;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.time.Duration;

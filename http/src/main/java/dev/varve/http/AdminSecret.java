@@ -1,6 +1,6 @@
 package dev.varve.http;
 
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.OwnedFiles;

@@ -1,8 +1,5 @@
 package dev.varve.http;
 
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.ThreadShare;
-import dev.varve.commands.users.Right;
 import dev.varve.http.metrics.Gauge;
 import dev.varve.http.net.EventLoops;
 import dev.varve.http.options.ServerOptions;
@@ -13,6 +10,9 @@ import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
+import dev.varve.sequencer.operations.ValueLimits;
+import dev.varve.sequencer.sharing.ThreadShare;
+import dev.varve.sequencer.users.Right;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;
 import dev.varve.storage.Store;

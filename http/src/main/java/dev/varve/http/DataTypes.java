@@ -1,9 +1,9 @@
 package dev.varve.http;
 
-import dev.varve.commands.UploadStep;
-import dev.varve.commands.operations.CollectionTypes;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.NumberedRead;
+import dev.varve.sequencer.UploadStep;
+import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.NumberedRead;
 import java.nio.ByteBuffer;
 import java.util.List;
 

@@ -1,11 +1,11 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.EvictKeys;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.quotas.LastReads;
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.EvictKeys;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.quotas.LastReads;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;

@@ -1,16 +1,16 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
-import dev.varve.commands.WriteSequencer;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.quotas.WhenFull;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.WriteSequencer;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.quotas.WhenFull;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import java.util.List;

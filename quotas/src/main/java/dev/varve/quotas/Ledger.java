@@ -1,7 +1,7 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.quotas.QuotaMeter;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.Arrays;

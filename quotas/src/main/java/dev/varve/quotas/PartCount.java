@@ -1,10 +1,10 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.quotas.LastReads;
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.quotas.LastReads;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.Stored;

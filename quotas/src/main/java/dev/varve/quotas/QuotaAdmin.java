@@ -1,16 +1,16 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.quotas.QuotaChange;
-import dev.varve.commands.quotas.Quotas;
-import dev.varve.commands.quotas.WhenFull;
-import dev.varve.commands.users.SettingChange;
-import dev.varve.commands.users.UserDecision.Refusal;
-import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.ShownKey;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.quotas.QuotaChange;
+import dev.varve.sequencer.quotas.Quotas;
+import dev.varve.sequencer.quotas.WhenFull;
+import dev.varve.sequencer.users.SettingChange;
+import dev.varve.sequencer.users.UserDecision.Refusal;
+import dev.varve.sequencer.users.UserOutcome;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

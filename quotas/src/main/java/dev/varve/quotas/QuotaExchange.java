@@ -1,9 +1,9 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.quotas.LastReads;
-import dev.varve.commands.quotas.QuotaMeter;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.quotas.LastReads;
+import dev.varve.sequencer.quotas.QuotaMeter;
 import dev.varve.service.admin.Questions;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -1,15 +1,15 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.quotas.LastReads;
-import dev.varve.commands.quotas.NodeQuotas;
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.commands.quotas.QuotaMeters;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.quotas.LastReads;
+import dev.varve.sequencer.quotas.NodeQuotas;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.quotas.QuotaMeter;
+import dev.varve.sequencer.quotas.QuotaMeters;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.users.Users;
 import dev.varve.service.admin.Questions;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;

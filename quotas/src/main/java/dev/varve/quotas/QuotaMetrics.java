@@ -1,8 +1,8 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.quotas.QuotaMeter;
 import dev.varve.http.metrics.Snapshots;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.quotas.QuotaMeter;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;

@@ -1,9 +1,9 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.quotas.QuotaMeter;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

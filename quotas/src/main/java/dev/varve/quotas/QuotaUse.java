@@ -1,7 +1,7 @@
 package dev.varve.quotas;
 
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.quotas.QuotaMeter;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.quotas.QuotaMeter;
 
 /**
  * The state of a quota, as one node knows it.

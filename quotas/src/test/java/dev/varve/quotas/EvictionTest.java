@@ -3,10 +3,10 @@ package dev.varve.quotas;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.commands.quotas.WhenFull;
 import dev.varve.replication.node.StandaloneStore;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.quotas.QuotaMeter;
+import dev.varve.sequencer.quotas.WhenFull;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;

@@ -3,11 +3,11 @@ package dev.varve.quotas;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.quotas.Quota;
-import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.commands.quotas.WhenFull;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.quotas.Quota;
+import dev.varve.sequencer.quotas.QuotaMeter;
+import dev.varve.sequencer.quotas.WhenFull;
 import dev.varve.storage.KeyRange;
 import java.util.Arrays;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.Numbers;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

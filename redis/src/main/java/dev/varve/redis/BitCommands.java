@@ -3,8 +3,8 @@ package dev.varve.redis;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Numbers;
 import java.nio.ByteBuffer;
 
 /** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */

@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Numbers;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,9 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.ValueLimits;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.ValueLimits;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;

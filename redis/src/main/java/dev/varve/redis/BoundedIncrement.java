@@ -2,11 +2,11 @@ package dev.varve.redis;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.StoredValue;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.StoredValue;
 import java.math.BigDecimal;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;

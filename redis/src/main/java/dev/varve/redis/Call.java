@@ -1,11 +1,11 @@
 package dev.varve.redis;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
 import org.jspecify.annotations.Nullable;
 
 /** One call of a command: its arguments, its database, and the view of the keys. */

@@ -1,15 +1,15 @@
 package dev.varve.redis;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.collections.HashRows.Deadline;
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.ElementList;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.Hash;
 import dev.varve.redis.types.MemberSet;
 import dev.varve.redis.types.NamedCollection;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.collections.HashRows.Deadline;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.Rows;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
 import java.util.BitSet;
 
 /**

@@ -1,6 +1,6 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyView;
+import dev.varve.sequencer.operations.KeyView;
 import dev.varve.storage.memory.Allocator;
 import java.util.Comparator;
 import java.util.List;

@@ -3,17 +3,17 @@ package dev.varve.redis;
 import static dev.varve.redis.RedisCommand.Flag.DANGEROUS;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.StoredValue;
 import dev.varve.redis.rdb.Payload;
 import dev.varve.redis.rdb.RdbException;
 import dev.varve.redis.rdb.RdbInput;
 import dev.varve.redis.rdb.ValueReader;
 import dev.varve.redis.rdb.ValueWriter;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.StoredValue;
 import java.util.List;
 
 /** {@code DUMP} and {@code RESTORE}. The package {@code rdb} has the format. */

@@ -1,6 +1,6 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.Numbers;
 import java.util.List;
 
 /**

@@ -1,6 +1,6 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyView;
+import dev.varve.sequencer.operations.KeyView;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;

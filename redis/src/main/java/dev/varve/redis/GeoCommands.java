@@ -2,10 +2,10 @@ package dev.varve.redis;
 
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.GeoSearch.Form;
 import dev.varve.redis.geo.Point;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.operations.Numbers;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.ArrayList;

@@ -1,14 +1,14 @@
 package dev.varve.redis;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.redis.geo.Area;
 import dev.varve.redis.geo.Cell;
 import dev.varve.redis.geo.Point;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.Range;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

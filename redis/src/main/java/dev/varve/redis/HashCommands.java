@@ -5,11 +5,11 @@ import static dev.varve.redis.MemberFunction.ofNames;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.Hash;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.Rows;
 import java.math.BigDecimal;
 import org.jspecify.annotations.Nullable;
 

@@ -3,7 +3,7 @@ package dev.varve.redis;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
-import dev.varve.commands.events.KeyEvent;
+import dev.varve.sequencer.events.KeyEvent;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.TreeSet;

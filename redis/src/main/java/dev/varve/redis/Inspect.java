@@ -1,12 +1,12 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.NumberedRead;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.StoredValue;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.NumberedRead;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.StoredValue;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;

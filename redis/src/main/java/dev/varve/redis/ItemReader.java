@@ -1,13 +1,13 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.CollectionTypes;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.PartReader;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Layout;
 import dev.varve.redis.streams.Stream;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.PartReader;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,9 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
 import java.util.List;
 
 /**

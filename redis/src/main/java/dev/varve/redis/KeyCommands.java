@@ -1,13 +1,13 @@
 package dev.varve.redis;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Times;
 import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.operations.Times;
 import dev.varve.storage.KeyRange;
 import java.util.Arrays;
 import java.util.List;

@@ -1,8 +1,8 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredCursor;
 import java.util.ArrayList;

@@ -7,11 +7,11 @@ import static dev.varve.redis.RedisCommand.Flag.TAKES;
 import static dev.varve.redis.types.End.FIRST;
 import static dev.varve.redis.types.End.LAST;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.ElementList;
 import dev.varve.redis.types.End;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

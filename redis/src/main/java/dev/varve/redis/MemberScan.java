@@ -1,12 +1,12 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.Rows.Row;
 import dev.varve.redis.types.Hash;
 import dev.varve.redis.types.NamedCollection;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.Rows.Row;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

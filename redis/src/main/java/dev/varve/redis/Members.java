@@ -1,9 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.NamedCollection;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 

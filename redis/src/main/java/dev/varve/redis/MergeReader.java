@@ -2,11 +2,11 @@ package dev.varve.redis;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Stream;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

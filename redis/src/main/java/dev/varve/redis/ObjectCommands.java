@@ -1,8 +1,8 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;

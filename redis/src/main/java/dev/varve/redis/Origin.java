@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.users.User;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.users.User;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;

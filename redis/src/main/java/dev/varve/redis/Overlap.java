@@ -1,12 +1,12 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.types.Hash;
 import dev.varve.redis.types.NamedCollection;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;

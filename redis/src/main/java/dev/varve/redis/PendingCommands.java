@@ -1,10 +1,10 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.GroupConsumer;
 import dev.varve.redis.streams.Pending;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.operations.Numbers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

@@ -1,10 +1,10 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Times;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.operations.Times;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

@@ -1,8 +1,8 @@
 package dev.varve.redis;
 
-import dev.varve.commands.users.ChannelRights;
-import dev.varve.commands.users.User;
 import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.sequencer.users.ChannelRights;
+import dev.varve.sequencer.users.User;
 
 /** The commands that publish. A message is part of a write, so transactions and scripts can publish as well. */
 public final class Publishing {

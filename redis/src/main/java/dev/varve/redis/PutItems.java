@@ -1,15 +1,15 @@
 package dev.varve.redis;
 
-import dev.varve.commands.CommandRights;
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.WrongType;
+import dev.varve.sequencer.CommandRights;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.WrongType;
 import dev.varve.storage.StoreException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;

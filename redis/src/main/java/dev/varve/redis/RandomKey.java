@@ -1,8 +1,8 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import java.util.function.Supplier;

@@ -1,11 +1,11 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.ThreadShare;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

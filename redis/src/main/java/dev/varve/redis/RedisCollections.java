@@ -1,10 +1,10 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.CollectionTypes;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.PartReader;
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.PartReader;
+import dev.varve.sequencer.operations.Rows;
 import java.util.List;
 
 /** The types of Redis, as the core reads and writes them for HTTP. */

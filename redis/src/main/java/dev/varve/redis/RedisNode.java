@@ -1,8 +1,8 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.NumberedRead;
-import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.NumberedRead;
+import dev.varve.sequencer.sharing.ThreadShare;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

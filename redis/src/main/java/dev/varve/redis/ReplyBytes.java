@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Result;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Result;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;

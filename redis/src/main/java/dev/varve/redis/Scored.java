@@ -1,8 +1,8 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows.Row;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows.Row;
 import java.util.Arrays;
 import java.util.List;
 

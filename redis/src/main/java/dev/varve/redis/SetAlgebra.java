@@ -1,10 +1,10 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows.Row;
 import dev.varve.redis.types.MemberSet;
 import dev.varve.redis.types.NamedCollection;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows.Row;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;

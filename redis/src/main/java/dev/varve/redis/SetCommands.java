@@ -8,12 +8,12 @@ import static dev.varve.redis.SetAlgebra.Kind.DIFFERENCE;
 import static dev.varve.redis.SetAlgebra.Kind.INTERSECTION;
 import static dev.varve.redis.SetAlgebra.Kind.UNION;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.types.MemberSet;
 import dev.varve.redis.types.NamedCollection;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Numbers;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,10 +1,10 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.NumberedRead;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.StoredValue;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.NumberedRead;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.operations.StoredValue;
 import java.util.Arrays;
 import java.util.List;
 

@@ -2,15 +2,15 @@ package dev.varve.redis;
 
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.ElementList;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.MemberSet;
 import dev.varve.redis.types.NamedCollection;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;

@@ -1,10 +1,10 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.StoredValue;
 import dev.varve.redis.types.Hash;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.StoredValue;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;

@@ -5,10 +5,10 @@ import static dev.varve.redis.SetAlgebra.Kind.DIFFERENCE;
 import static dev.varve.redis.SetAlgebra.Kind.INTERSECTION;
 import static dev.varve.redis.SetAlgebra.Kind.UNION;
 
-import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.SetAlgebra.Aggregate;
 import dev.varve.redis.SetAlgebra.Kind;
 import dev.varve.redis.SetAlgebra.Source;
+import dev.varve.sequencer.operations.KeyType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

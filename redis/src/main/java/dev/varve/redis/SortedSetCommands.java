@@ -9,11 +9,11 @@ import static dev.varve.redis.RedisCommand.Flag.TAKES;
 import static dev.varve.redis.types.End.FIRST;
 import static dev.varve.redis.types.End.LAST;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;

@@ -1,13 +1,13 @@
 package dev.varve.redis;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.GroupConsumer;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

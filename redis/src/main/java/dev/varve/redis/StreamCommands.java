@@ -5,11 +5,11 @@ import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.RedisCommand.Flag.TAKES;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.KeyType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

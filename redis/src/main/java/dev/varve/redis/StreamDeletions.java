@@ -1,11 +1,11 @@
 package dev.varve.redis;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.StreamReferences.Rule;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Numbers;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;

@@ -2,8 +2,6 @@ package dev.varve.redis;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.GroupConsumer;
@@ -11,6 +9,8 @@ import dev.varve.redis.streams.Layout;
 import dev.varve.redis.streams.Pending;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

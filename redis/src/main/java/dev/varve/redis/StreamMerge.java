@@ -2,12 +2,12 @@ package dev.varve.redis;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,12 +1,12 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.GroupConsumer;
 import dev.varve.redis.streams.Pending;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.operations.KeyType;
 import java.util.Objects;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;

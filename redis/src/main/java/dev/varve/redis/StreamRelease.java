@@ -1,9 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Pending;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.operations.Numbers;
 import java.util.List;
 
 /**

@@ -1,9 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.KeyView;
 import dev.varve.redis.StreamReferences.Rule;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.operations.KeyView;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,11 +1,11 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
 import dev.varve.redis.RedisCommand.Flag;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

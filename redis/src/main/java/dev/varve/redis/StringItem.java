@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.Numbers;
-import dev.varve.commands.operations.PartReader;
+import dev.varve.sequencer.operations.Numbers;
+import dev.varve.sequencer.operations.PartReader;
 import java.util.List;
 
 /**

@@ -1,7 +1,7 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.PartReader;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.PartReader;
 import java.util.List;
 
 /** Cuts a chunked string into parts of one {@link StringItem}. A gap of any length costs one seek. */

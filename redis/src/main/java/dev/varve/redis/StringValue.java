@@ -1,9 +1,9 @@
 package dev.varve.redis;
 
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.StoredValue;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.operations.StoredValue;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 

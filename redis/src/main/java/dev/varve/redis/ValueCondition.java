@@ -3,7 +3,7 @@ package dev.varve.redis;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.dynatrace.hash4j.hashing.Hashing;
-import dev.varve.commands.operations.KeyView;
+import dev.varve.sequencer.operations.KeyView;
 import java.util.Arrays;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;

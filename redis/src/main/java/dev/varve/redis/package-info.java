@@ -10,7 +10,7 @@
  * <p>Commands on strings and whole keys first become a {@link dev.varve.redis.Plan} of operations, which a node can
  * apply itself or turn into plain changes. A {@link dev.varve.redis.Task} offers both forms.
  *
- * <p>A {@link dev.varve.commands.operations.Database} is a prefix of keys. {@link dev.varve.redis.Arguments#key} adds
+ * <p>A {@link dev.varve.sequencer.operations.Database} is a prefix of keys. {@link dev.varve.redis.Arguments#key} adds
  * it.
  *
  * <p>A function may be stopped at any use of its view, and run again on any thread. So it keeps no state.

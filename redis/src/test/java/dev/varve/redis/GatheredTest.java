@@ -2,7 +2,7 @@ package dev.varve.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.KeyView;
+import dev.varve.sequencer.operations.KeyView;
 import java.lang.reflect.Proxy;
 import org.junit.jupiter.api.Test;
 

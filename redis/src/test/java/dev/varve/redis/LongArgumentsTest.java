@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.sun.management.ThreadMXBean;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.KeyView;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.KeyView;
 import java.lang.management.ManagementFactory;
 import java.lang.reflect.Proxy;
 import java.util.Objects;

@@ -4,8 +4,8 @@ import static dev.varve.redis.types.CountingRows.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.types.CountingRows;
+import dev.varve.sequencer.operations.KeyType;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.stream.Stream;

@@ -3,9 +3,9 @@ package dev.varve.redis;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.StoredValue;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.StoredValue;
 import java.lang.reflect.Proxy;
 import java.util.Objects;
 import java.util.stream.Stream;

@@ -4,12 +4,12 @@ import static dev.varve.redis.types.CountingRows.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
 import dev.varve.redis.types.CountingRows;
+import dev.varve.sequencer.operations.KeyType;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;

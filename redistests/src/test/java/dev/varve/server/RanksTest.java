@@ -2,11 +2,11 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
 import dev.varve.http.options.ClusterSettings;
 import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.nio.file.Path;

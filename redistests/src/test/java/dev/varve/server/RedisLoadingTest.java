@@ -3,11 +3,11 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.users.Secret;
 import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.http.options.Timeouts;
 import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.sequencer.users.Secret;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.testkit.network.FreePort;

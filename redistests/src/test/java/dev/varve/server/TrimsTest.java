@@ -3,11 +3,11 @@ package dev.varve.server;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.IoCall;

@@ -3,11 +3,11 @@ package dev.varve.server;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.collections.KeyRows;
 import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.collections.KeyRows;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Store;

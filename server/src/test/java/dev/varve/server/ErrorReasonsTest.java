@@ -2,9 +2,9 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.failures.FailureReason;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.ReceivedProblem;
+import dev.varve.sequencer.failures.FailureReason;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;

@@ -3,9 +3,9 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.users.Secret;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.http.options.ServerOptions.FirstAdministrator;
+import dev.varve.sequencer.users.Secret;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,13 +4,13 @@ import static dev.varve.server.RawClient.head;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Outcome;
 import dev.varve.http.Node;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.redisserver.RedisFeature;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
+import dev.varve.sequencer.Outcome;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;

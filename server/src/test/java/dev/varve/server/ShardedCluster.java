@@ -2,11 +2,11 @@ package dev.varve.server;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.Sender;
 import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.Sender;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.admin.ShardAdmin;

@@ -5,8 +5,6 @@ import static dev.varve.server.RawClient.put;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.Node;
 import dev.varve.http.net.Connection;
 import dev.varve.http.net.EventLoopContext;
@@ -16,6 +14,8 @@ import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.TopLoad;
 import dev.varve.redisserver.RedisFeature;
 import dev.varve.replication.node.StandaloneStore;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadPool;
 import dev.varve.service.journal.Journal;
 import dev.varve.storage.Durability;

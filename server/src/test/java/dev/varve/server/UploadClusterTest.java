@@ -10,8 +10,8 @@ import static dev.varve.server.Uploader.value;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Sender;
 import dev.varve.http.options.Timeouts;
+import dev.varve.sequencer.Sender;
 import dev.varve.server.Uploader.Way;
 import dev.varve.sharding.catalogue.Job;
 import java.io.IOException;

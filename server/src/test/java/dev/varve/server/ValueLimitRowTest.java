@@ -2,10 +2,10 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.sequencer.operations.ValueLimitRow;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;

@@ -1,14 +1,14 @@
 package dev.varve.service;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Sender;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.SecretUses;
-import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserTable;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.SecretUses;
+import dev.varve.sequencer.users.User;
+import dev.varve.sequencer.users.UserTable;
+import dev.varve.sequencer.users.Users;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.List;

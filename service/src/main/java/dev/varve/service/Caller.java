@@ -1,13 +1,13 @@
 package dev.varve.service;
 
-import dev.varve.commands.CommandRights;
-import dev.varve.commands.Sender;
-import dev.varve.commands.failures.FailureReason;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.SecretUses;
-import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserTable;
+import dev.varve.sequencer.CommandRights;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.failures.FailureReason;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.SecretUses;
+import dev.varve.sequencer.users.User;
+import dev.varve.sequencer.users.UserTable;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import java.util.Locale;

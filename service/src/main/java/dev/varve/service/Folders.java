@@ -1,6 +1,6 @@
 package dev.varve.service;
 
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.storage.KeyRange;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package dev.varve.service;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

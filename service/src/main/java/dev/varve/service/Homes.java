@@ -1,8 +1,8 @@
 package dev.varve.service;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.shards.Descriptor;
 import java.util.List;
 import java.util.Set;
 

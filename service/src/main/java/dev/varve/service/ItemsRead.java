@@ -2,12 +2,12 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.collections.KeyRows;
-import dev.varve.commands.operations.CollectionTypes;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.collections.KeyRows;
+import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;

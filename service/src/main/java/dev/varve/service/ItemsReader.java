@@ -1,6 +1,6 @@
 package dev.varve.service;
 
-import dev.varve.commands.operations.KeyType;
+import dev.varve.sequencer.operations.KeyType;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package dev.varve.service;
 
-import dev.varve.commands.operations.KeyType;
+import dev.varve.sequencer.operations.KeyType;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredCursor;
 import java.util.List;

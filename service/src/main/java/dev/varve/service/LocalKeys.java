@@ -1,9 +1,9 @@
 package dev.varve.service;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.KeyView;
 import dev.varve.storage.Snapshot;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;

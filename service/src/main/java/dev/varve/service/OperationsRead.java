@@ -1,8 +1,8 @@
 package dev.varve.service;
 
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.ThreadShare;
 import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;

@@ -1,6 +1,6 @@
 package dev.varve.service;
 
-import dev.varve.commands.sharing.WorkRefusal;
+import dev.varve.sequencer.sharing.WorkRefusal;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;

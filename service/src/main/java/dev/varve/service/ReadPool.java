@@ -1,8 +1,8 @@
 package dev.varve.service;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.sharing.ThreadShare;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package dev.varve.service;
 
-import dev.varve.commands.Consistency;
+import dev.varve.sequencer.Consistency;
 import org.jspecify.annotations.Nullable;
 
 /**

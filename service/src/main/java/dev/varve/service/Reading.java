@@ -1,13 +1,13 @@
 package dev.varve.service;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.OverdueKeys;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.quotas.QuotaMeters;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
 import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.OverdueKeys;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.quotas.QuotaMeters;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;

@@ -1,6 +1,6 @@
 package dev.varve.service;
 
-import dev.varve.commands.operations.Result;
+import dev.varve.sequencer.operations.Result;
 import java.util.List;
 
 /** Receives the results of operations that only read. */

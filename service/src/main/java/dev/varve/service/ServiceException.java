@@ -2,12 +2,12 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.UploadLost;
-import dev.varve.commands.failures.FailureReason;
-import dev.varve.commands.operations.WrongType;
-import dev.varve.commands.quotas.QuotaExceeded;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
+import dev.varve.sequencer.UploadLost;
+import dev.varve.sequencer.failures.FailureReason;
+import dev.varve.sequencer.operations.WrongType;
+import dev.varve.sequencer.quotas.QuotaExceeded;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
 import dev.varve.storage.CompactedException;
 import dev.varve.storage.StoreException;
 import java.util.concurrent.CompletionException;

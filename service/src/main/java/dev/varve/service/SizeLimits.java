@@ -1,8 +1,8 @@
 package dev.varve.service;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.operations.NodeLimits;
-import dev.varve.commands.operations.ValueLimits;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.operations.NodeLimits;
+import dev.varve.sequencer.operations.ValueLimits;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 

@@ -1,10 +1,10 @@
 package dev.varve.service;
 
-import dev.varve.commands.collections.Buckets;
-import dev.varve.commands.collections.CountRequest;
-import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.collections.Buckets;
+import dev.varve.sequencer.collections.CountRequest;
+import dev.varve.sequencer.collections.ReadCosts;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredKeys;
 import java.util.List;

@@ -2,8 +2,8 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.operations.WrongType;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.operations.WrongType;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;

@@ -1,7 +1,7 @@
 package dev.varve.service;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Write;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Write;
 import dev.varve.service.keys.KeyValueService;
 
 /** The examples in the manual of this package. */

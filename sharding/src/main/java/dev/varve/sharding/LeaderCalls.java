@@ -1,12 +1,12 @@
 package dev.varve.sharding;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.ThreadShare;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.leader.ShardLeader;
 import dev.varve.sharding.protocol.CheckedScan;

@@ -1,10 +1,10 @@
 package dev.varve.sharding;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
 import dev.varve.replication.group.Forwarding;
 import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
 import dev.varve.sharding.protocol.Outage;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;

@@ -1,12 +1,5 @@
 package dev.varve.sharding;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.GoneShards;
-import dev.varve.commands.shards.WrongShard;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.AppliedQuestions;
 import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.group.CommandRouter;
@@ -16,6 +9,13 @@ import dev.varve.replication.group.MovedCommand;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.operations.ValueLimits;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.GoneShards;
+import dev.varve.sequencer.shards.WrongShard;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.protocol.ShardCalls;
 import dev.varve.sharding.replicas.ShardHost;

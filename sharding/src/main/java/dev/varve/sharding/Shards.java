@@ -1,8 +1,8 @@
 package dev.varve.sharding;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.MapKeeper;

@@ -2,7 +2,6 @@ package dev.varve.shardserver;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ReplicaComparison;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ServedStore;
@@ -13,6 +12,7 @@ import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Statuses;

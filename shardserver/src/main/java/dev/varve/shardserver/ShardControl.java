@@ -1,6 +1,5 @@
 package dev.varve.shardserver;
 
-import dev.varve.commands.shards.Merge;
 import dev.varve.protocol.Event;
 import dev.varve.protocol.RecoveryCopy;
 import dev.varve.protocol.ShardJob;
@@ -11,6 +10,7 @@ import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

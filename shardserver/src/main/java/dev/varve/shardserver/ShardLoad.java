@@ -1,11 +1,11 @@
 package dev.varve.shardserver;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.http.traffic.Amounts;
 import dev.varve.http.traffic.BusiestLoad;
 import dev.varve.http.traffic.RangeLoad;
 import dev.varve.http.traffic.SlidingWindow;
 import dev.varve.protocol.TopLoad;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.LoadMeter;
 import java.util.List;

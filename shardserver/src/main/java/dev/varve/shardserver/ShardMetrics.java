@@ -1,13 +1,13 @@
 package dev.varve.shardserver;
 
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Merge;
 import dev.varve.http.metrics.Snapshots;
 import dev.varve.protocol.TopLoad;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;

@@ -3,10 +3,10 @@ package dev.varve.shardserver;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.protocol.Event;
 import dev.varve.protocol.ShownKey;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
 import dev.varve.service.journal.Events;

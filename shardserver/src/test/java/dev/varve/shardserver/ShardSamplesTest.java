@@ -3,11 +3,11 @@ package dev.varve.shardserver;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.http.metrics.Protocol;
 import dev.varve.http.traffic.BusiestLoad;
 import dev.varve.http.traffic.RequestFacts;
 import dev.varve.protocol.TopLoad;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.LoadMeter;

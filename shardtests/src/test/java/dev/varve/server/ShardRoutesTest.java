@@ -2,9 +2,6 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.options.InsightOptions;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupLog;
@@ -20,6 +17,9 @@ import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.SlowRequests;
 import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.sharding.protocol.ShardRequest;

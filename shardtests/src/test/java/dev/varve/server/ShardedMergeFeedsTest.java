@@ -5,15 +5,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.PinRow;
 import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.PinRow;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.BalancerChange;

@@ -3,11 +3,11 @@ package dev.varve.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.options.Timeouts;
 import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.protocol.LockMemory;
 import dev.varve.sharding.protocol.LockSet;
 import dev.varve.sharding.protocol.ReadLocks;

@@ -3,14 +3,14 @@ package dev.varve.server;
 import static dev.varve.server.ShardedCluster.until;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.http.options.Timeouts;
 import dev.varve.protocol.ReplicaComparison;
 import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.sharing.ThreadShare;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;

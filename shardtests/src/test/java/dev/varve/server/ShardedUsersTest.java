@@ -2,17 +2,17 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.Users;
 import dev.varve.protocol.NewSecret;
 import dev.varve.redisserver.resp.RedisSocket;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallFuture;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.Users;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;

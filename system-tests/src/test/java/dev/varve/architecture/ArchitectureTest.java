@@ -8,9 +8,9 @@ import com.tngtech.archunit.core.domain.JavaFieldAccess;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
-import dev.varve.commands.offences.UnchargedCopies;
-import dev.varve.commands.offences.WholeHeap;
 import dev.varve.http.routes.offences.StoreReader;
+import dev.varve.sequencer.offences.UnchargedCopies;
+import dev.varve.sequencer.offences.WholeHeap;
 import dev.varve.service.offences.OwnCall;
 import dev.varve.storage.format.offences.Offences;
 import dev.varve.storage.index.offences.Higher;
@@ -64,7 +64,7 @@ class ArchitectureTest {
     /** The parts of the sequencer share this object, so that a write allocates no further one. */
     @Test
     void eachFieldOfAPendingCommandHasOneOwner() {
-        String command = "dev.varve.commands.PendingCommand";
+        String command = "dev.varve.sequencer.PendingCommand";
         Map<String, Set<String>> writers = PRODUCT.get(command).getFieldAccessesToSelf().stream()
                 .filter(access -> access.getAccessType() == JavaFieldAccess.AccessType.SET)
                 .filter(access -> !access.getOrigin().getFullName().startsWith(command + ".<init>"))

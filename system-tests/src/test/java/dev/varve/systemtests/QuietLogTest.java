@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;

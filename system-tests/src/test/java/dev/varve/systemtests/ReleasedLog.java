@@ -2,7 +2,7 @@ package dev.varve.systemtests;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.collections.Generation;
+import dev.varve.sequencer.collections.Generation;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.FrameCursor;

@@ -2,7 +2,7 @@ package dev.varve.backup.encryption;
 
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.repository.ObjectCipher;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

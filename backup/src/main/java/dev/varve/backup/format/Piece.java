@@ -1,7 +1,7 @@
 package dev.varve.backup.format;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;

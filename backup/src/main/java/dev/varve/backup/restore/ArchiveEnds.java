@@ -4,7 +4,7 @@ import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.Track;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.repository.OpenRepository;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

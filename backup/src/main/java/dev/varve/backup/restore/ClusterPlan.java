@@ -10,7 +10,7 @@ import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.engine.StoreRestore;
 import java.io.IOException;
 import java.util.List;

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
-import dev.varve.commands.collections.Head;
+import dev.varve.sequencer.collections.Head;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;

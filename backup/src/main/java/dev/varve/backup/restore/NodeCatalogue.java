@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.progress.Pause;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.RestoredRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.RestoredRow;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

@@ -1,6 +1,6 @@
 package dev.varve.backup.restore;
 
-import dev.varve.commands.collections.Head;
+import dev.varve.sequencer.collections.Head;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,9 +2,9 @@ package dev.varve.backup.restore;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.User;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;

@@ -10,7 +10,7 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.files.StagedDirectories;

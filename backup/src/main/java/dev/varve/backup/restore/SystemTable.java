@@ -2,12 +2,12 @@ package dev.varve.backup.restore;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.PinRow;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.RestoredRow;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.PinRow;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.RestoredRow;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;

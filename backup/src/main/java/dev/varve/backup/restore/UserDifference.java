@@ -1,8 +1,8 @@
 package dev.varve.backup.restore;
 
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.User;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;

@@ -1,7 +1,7 @@
 package dev.varve.backup.source;
 
 import dev.varve.backup.format.BackupFile;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.Closeable;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.varve.backup.tasks;
 
-import dev.varve.commands.collections.Head;
+import dev.varve.sequencer.collections.Head;
 import dev.varve.storage.KeyRange;
 import java.time.Instant;
 import java.util.Arrays;

@@ -1,9 +1,9 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.format.Piece;
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Intake;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Intake;
 import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;

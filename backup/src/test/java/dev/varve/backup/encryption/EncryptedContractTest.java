@@ -4,7 +4,7 @@ import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.ObjectCipher;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.tasks.RepositoryContract;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.nio.file.Path;
 import java.util.Objects;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.crypto.tink.subtle.AesGcmHkdfStreaming;
 import dev.varve.backup.format.DamagedObjectException;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FilterInputStream;

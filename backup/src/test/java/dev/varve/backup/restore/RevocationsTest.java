@@ -3,9 +3,9 @@ package dev.varve.backup.restore;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.User;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.tasks.ShardedStores;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Trim;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Trim;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.format.FrameEncoder;

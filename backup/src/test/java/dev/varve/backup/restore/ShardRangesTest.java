@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.format.BackupException;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.repository.OpenRepository;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.protocol.ShardView;
 import dev.varve.storage.Cursor;

@@ -11,7 +11,7 @@ import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.source.BackupStatus;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import dev.varve.testkit.Seeds;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.io.IOException;

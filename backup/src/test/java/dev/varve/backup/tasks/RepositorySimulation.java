@@ -13,7 +13,7 @@ import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
 import dev.varve.backup.source.Hold;
 import dev.varve.backup.source.LogAnswer;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.Seeds;
 import dev.varve.testkit.SimulatedClock;

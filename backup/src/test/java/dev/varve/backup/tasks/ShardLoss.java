@@ -11,7 +11,7 @@ import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.ShardStaging;
 import dev.varve.backup.tasks.ShardedStores.JobEntry;
 import dev.varve.backup.tasks.ShardedStores.Merging;
-import dev.varve.commands.shards.MergePlan;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;

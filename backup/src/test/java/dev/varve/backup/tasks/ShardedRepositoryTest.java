@@ -18,7 +18,7 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.source.BackupStatus;
-import dev.varve.commands.users.Secret;
+import dev.varve.sequencer.users.Secret;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CrashMode;

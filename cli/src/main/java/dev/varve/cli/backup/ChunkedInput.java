@@ -1,6 +1,6 @@
 package dev.varve.cli.backup;
 
-import dev.varve.commands.operations.ChunkedString;
+import dev.varve.sequencer.operations.ChunkedString;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;

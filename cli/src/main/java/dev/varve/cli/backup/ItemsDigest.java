@@ -2,7 +2,7 @@ package dev.varve.cli.backup;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.varve.commands.operations.KeyType;
+import dev.varve.sequencer.operations.KeyType;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;

@@ -2,9 +2,9 @@ package dev.varve.cli.backup;
 
 import dev.varve.backup.restore.RestoredKey;
 import dev.varve.cli.backup.LiveKeys.Present;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.Overlap;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import java.io.IOException;
 
 /**

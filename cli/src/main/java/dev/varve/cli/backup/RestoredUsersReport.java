@@ -7,7 +7,7 @@ import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.UserDifference;
 import dev.varve.backup.restore.UserPolicy;
 import dev.varve.cli.Printable;
-import dev.varve.commands.users.Right;
+import dev.varve.sequencer.users.Right;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -6,12 +6,12 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Printable;
 import dev.varve.client.VarveClient;
-import dev.varve.commands.failures.FailureReason;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.ReceivedProblem;
 import dev.varve.protocol.RequestTarget;
+import dev.varve.sequencer.failures.FailureReason;
 
 /** Fetches the reports of servers, and explains why one is missing. */
 public final class Reports {

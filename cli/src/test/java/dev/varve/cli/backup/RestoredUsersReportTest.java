@@ -8,7 +8,7 @@ import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredMoment;
 import dev.varve.backup.restore.UserDifference;
 import dev.varve.backup.restore.UserPolicy;
-import dev.varve.commands.users.Right;
+import dev.varve.sequencer.users.Right;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;

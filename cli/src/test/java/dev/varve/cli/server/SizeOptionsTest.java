@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.Usage;
-import dev.varve.commands.operations.ValueLimits;
 import dev.varve.http.options.ServerOptions;
+import dev.varve.sequencer.operations.ValueLimits;
 import dev.varve.storage.io.Ticker;
 import java.io.InputStream;
 import java.util.List;

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.ExitCode;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
-import dev.varve.commands.collections.Thresholds;
+import dev.varve.sequencer.collections.Thresholds;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import java.io.IOException;

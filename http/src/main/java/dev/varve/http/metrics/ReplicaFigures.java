@@ -1,8 +1,8 @@
 package dev.varve.http.metrics;
 
-import dev.varve.commands.SequencerStats;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.SequencerStats;
 import dev.varve.storage.Health;
 import dev.varve.storage.KeyCacheStats;
 import dev.varve.storage.ScrubStatus;

@@ -1,7 +1,7 @@
 package dev.varve.http.metrics;
 
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.Users;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.Users;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import java.util.List;
 

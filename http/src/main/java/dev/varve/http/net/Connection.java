@@ -1,6 +1,5 @@
 package dev.varve.http.net;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.metrics.Protocol;
 import dev.varve.http.metrics.ProtocolMetrics;
 import dev.varve.http.metrics.Tally;
@@ -8,6 +7,7 @@ import dev.varve.http.traffic.ClientWaits;
 import dev.varve.http.traffic.RequestFacts;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadRequest;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;

@@ -1,8 +1,8 @@
 package dev.varve.http.net;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;

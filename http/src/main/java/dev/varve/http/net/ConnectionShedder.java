@@ -1,6 +1,6 @@
 package dev.varve.http.net;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import io.netty.channel.Channel;
 import io.netty.util.AttributeKey;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package dev.varve.http.net;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,11 +1,11 @@
 package dev.varve.http.net;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.metrics.Gauge;
 import dev.varve.http.options.Timeouts;
 import dev.varve.http.traffic.Traffic;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.memory.Purpose;
 import java.time.InstantSource;
 import java.util.List;

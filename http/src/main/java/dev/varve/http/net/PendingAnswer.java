@@ -1,8 +1,8 @@
 package dev.varve.http.net;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.sequencer.sharing.Tenant;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,6 +1,6 @@
 package dev.varve.http.net;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;

@@ -1,9 +1,9 @@
 package dev.varve.http.net;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.traffic.ClientWaits;
 import dev.varve.protocol.Problem;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,6 +1,6 @@
 package dev.varve.http.options;
 
-import dev.varve.commands.operations.Database;
+import dev.varve.sequencer.operations.Database;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

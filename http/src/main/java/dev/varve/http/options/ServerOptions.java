@@ -1,11 +1,11 @@
 package dev.varve.http.options;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.User;
 import dev.varve.replication.members.ClusterOptions;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.ValueLimits;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.User;
 import dev.varve.storage.StoreOptions;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;

@@ -1,9 +1,9 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.RemoteClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;

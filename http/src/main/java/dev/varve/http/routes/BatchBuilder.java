@@ -1,10 +1,5 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.CollectionTypes;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.Refusals;
 import dev.varve.http.net.RequestMemory;
 import dev.varve.protocol.BatchJson;
@@ -12,6 +7,11 @@ import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;

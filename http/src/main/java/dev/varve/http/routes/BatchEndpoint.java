@@ -1,12 +1,12 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Write;
 import dev.varve.http.metrics.OperationKind;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
+import dev.varve.sequencer.Write;
 import dev.varve.service.WriteTerms;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;

@@ -1,11 +1,11 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.Refusals;
 import dev.varve.http.net.RequestMemory;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.WriteTerms;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;

@@ -1,8 +1,8 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Write;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
+import dev.varve.sequencer.Write;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.keys.KeyValueService;
 import io.netty.handler.codec.http.HttpHeaders;

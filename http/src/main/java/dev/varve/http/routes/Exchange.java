@@ -1,10 +1,10 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Result;
 import dev.varve.http.net.PendingAnswer;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.uploads.Upload;

@@ -1,7 +1,5 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.metrics.CommandCounter;
 import dev.varve.http.metrics.Protocol;
 import dev.varve.http.metrics.ProtocolMetrics;
@@ -16,6 +14,8 @@ import dev.varve.http.traffic.RequestFacts;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;

@@ -12,12 +12,12 @@ import static dev.varve.protocol.QueryParameters.REVERSE;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.TTL;
 
-import dev.varve.commands.Write;
 import dev.varve.http.metrics.OperationKind;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.Routes;
+import dev.varve.sequencer.Write;
 import dev.varve.service.ItemsQuery;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;

@@ -24,7 +24,6 @@ import static dev.varve.protocol.QueryParameters.START64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.TYPES;
 
-import dev.varve.commands.Write;
 import dev.varve.http.metrics.OperationKind;
 import dev.varve.http.routes.RangeForm.Page.Content;
 import dev.varve.protocol.AcceptHeader;
@@ -32,6 +31,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
+import dev.varve.sequencer.Write;
 import dev.varve.service.Folders;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;

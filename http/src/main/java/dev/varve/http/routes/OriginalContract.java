@@ -4,13 +4,13 @@ import static dev.varve.protocol.QueryParameters.DURABILITY;
 import static dev.varve.protocol.QueryParameters.KEY;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 
-import dev.varve.commands.Write;
 import dev.varve.http.metrics.OperationKind;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
+import dev.varve.sequencer.Write;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadTerms;

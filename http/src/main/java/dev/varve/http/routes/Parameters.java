@@ -1,11 +1,11 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Consistency;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;

@@ -1,9 +1,9 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.failures.FailureReason;
 import dev.varve.http.net.Refusals;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.sequencer.failures.FailureReason;
 import dev.varve.service.ServiceException;
 import org.jspecify.annotations.Nullable;
 

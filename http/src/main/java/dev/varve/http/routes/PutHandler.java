@@ -1,9 +1,9 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
 import dev.varve.http.net.Refusals;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;

@@ -1,8 +1,8 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.Refusals;
 import dev.varve.http.net.RequestMemory;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletionException;

@@ -1,6 +1,5 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.Consistency;
 import dev.varve.http.metrics.OperationKind;
 import dev.varve.http.net.TimedRequest;
 import dev.varve.protocol.AcceptHeader;
@@ -8,6 +7,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.SizeLimits;

@@ -1,6 +1,5 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.Intake;
 import dev.varve.http.net.MemoryShare;
 import dev.varve.http.net.Refusals;
@@ -8,6 +7,7 @@ import dev.varve.http.net.RequestMemory;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.Unpooled;

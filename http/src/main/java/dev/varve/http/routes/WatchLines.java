@@ -1,7 +1,7 @@
 package dev.varve.http.routes;
 
-import dev.varve.commands.operations.KeyType;
 import dev.varve.protocol.WatchJson;
+import dev.varve.sequencer.operations.KeyType;
 import dev.varve.service.watch.ChangeVisitor;
 import dev.varve.service.watch.WatchedWrite;
 import java.nio.ByteBuffer;

@@ -1,9 +1,9 @@
 package dev.varve.http.traffic;
 
-import dev.varve.commands.operations.Database;
 import dev.varve.http.traffic.LoadWindow.Dimension;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.TopLoad;
+import dev.varve.sequencer.operations.Database;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;

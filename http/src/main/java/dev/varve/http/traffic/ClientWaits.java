@@ -1,6 +1,6 @@
 package dev.varve.http.traffic;
 
-import dev.varve.commands.WaitObserver;
+import dev.varve.sequencer.WaitObserver;
 import dev.varve.storage.io.Periods;
 import dev.varve.storage.io.WaitLog;
 import java.util.EnumMap;

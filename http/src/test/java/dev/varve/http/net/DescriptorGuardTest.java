@@ -2,8 +2,8 @@ package dev.varve.http.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.ConnectionShedder.Candidate;
+import dev.varve.sequencer.sharing.Tenant;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

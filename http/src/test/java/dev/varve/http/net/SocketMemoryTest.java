@@ -3,8 +3,8 @@ package dev.varve.http.net;
 import static dev.varve.http.net.SocketMemory.GRACE_NANOS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

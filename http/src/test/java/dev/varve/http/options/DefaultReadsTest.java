@@ -2,7 +2,7 @@ package dev.varve.http.options;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Consistency;
+import dev.varve.sequencer.Consistency;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 

@@ -3,8 +3,6 @@ package dev.varve.insight.findings;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.UserTable;
 import dev.varve.http.checks.Checks;
 import dev.varve.http.metrics.Totals;
 import dev.varve.http.options.ServerOptions;
@@ -16,6 +14,8 @@ import dev.varve.protocol.NodeReports;
 import dev.varve.protocol.UnexpectedAnswerException;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.UserTable;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;

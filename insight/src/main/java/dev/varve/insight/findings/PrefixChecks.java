@@ -2,10 +2,10 @@ package dev.varve.insight.findings;
 
 import static dev.varve.protocol.Finding.Severity.WARNING;
 
-import dev.varve.commands.users.User;
 import dev.varve.http.checks.FindingText;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.PrefixMistakes;
+import dev.varve.sequencer.users.User;
 import java.util.Collection;
 import java.util.List;
 

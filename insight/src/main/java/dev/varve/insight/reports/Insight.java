@@ -1,12 +1,12 @@
 package dev.varve.insight.reports;
 
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.User;
 import dev.varve.protocol.History;
 import dev.varve.protocol.SlowRequests;
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.protocol.TopLoad;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.User;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;

@@ -1,8 +1,8 @@
 package dev.varve.insight.space;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.collections.Head;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.collections.Head;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;

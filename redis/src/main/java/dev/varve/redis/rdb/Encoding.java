@@ -1,6 +1,6 @@
 package dev.varve.redis.rdb;
 
-import dev.varve.commands.operations.KeyType;
+import dev.varve.sequencer.operations.KeyType;
 
 /** What the first byte of a value says. */
 enum Encoding {

@@ -2,7 +2,7 @@ package dev.varve.redis.rdb;
 
 import static dev.varve.redis.rdb.RdbException.require;
 
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.Numbers;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;

@@ -7,10 +7,10 @@ import static dev.varve.redis.rdb.Encoding.STREAM_WITH_RELEASED_ENTRIES;
 import static dev.varve.redis.rdb.RdbException.require;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.streams.GroupConsumer;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
+import dev.varve.sequencer.operations.Numbers;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;

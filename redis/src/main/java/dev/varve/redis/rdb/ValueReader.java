@@ -7,8 +7,8 @@ import static dev.varve.redis.rdb.Elements.Form.ZIPMAP;
 import static dev.varve.redis.rdb.RdbException.require;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Numbers;
 import java.util.List;
 import java.util.function.Consumer;
 

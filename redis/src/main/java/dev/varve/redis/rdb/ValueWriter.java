@@ -1,14 +1,14 @@
 package dev.varve.redis.rdb;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.collections.HashRows.Deadline;
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.types.ElementList;
 import dev.varve.redis.types.End;
 import dev.varve.redis.types.Hash;
 import dev.varve.redis.types.NamedCollection;
 import dev.varve.redis.types.SortedSet;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.collections.HashRows.Deadline;
+import dev.varve.sequencer.operations.Rows;
 import java.util.function.LongConsumer;
 
 /** Writes the dump of one value, with the oldest version that has its encoding. So older servers can read it too. */

@@ -1,7 +1,7 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 

@@ -2,17 +2,17 @@ package dev.varve.redis.script;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.functions.Libraries;
-import dev.varve.commands.functions.Library;
-import dev.varve.commands.functions.LibraryChange;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Origin;
 import dev.varve.redis.ReplyBytes;
+import dev.varve.sequencer.functions.Libraries;
+import dev.varve.sequencer.functions.Library;
+import dev.varve.sequencer.functions.LibraryChange;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import java.nio.ByteBuffer;
 import java.util.Collection;

@@ -1,13 +1,13 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.functions.Libraries;
-import dev.varve.commands.functions.Library;
-import dev.varve.commands.functions.LibraryChange;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.rdb.Payload;
 import dev.varve.redis.rdb.RdbException;
 import dev.varve.redis.rdb.RdbInput;
 import dev.varve.redis.rdb.RdbOutput;
+import dev.varve.sequencer.functions.Libraries;
+import dev.varve.sequencer.functions.Library;
+import dev.varve.sequencer.functions.LibraryChange;
 import java.util.ArrayList;
 import java.util.List;
 

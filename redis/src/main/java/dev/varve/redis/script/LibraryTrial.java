@@ -1,12 +1,12 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.functions.Libraries;
-import dev.varve.commands.functions.Library;
-import dev.varve.commands.functions.LibraryChange;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.RedisNode;
+import dev.varve.sequencer.functions.Libraries;
+import dev.varve.sequencer.functions.Library;
+import dev.varve.sequencer.functions.LibraryChange;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Predicate;

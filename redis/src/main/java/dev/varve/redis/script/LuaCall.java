@@ -1,15 +1,15 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Origin;
 import dev.varve.redis.ReplyBytes;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.ThreadShare;
 import dev.varve.storage.memory.Allocator;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;

@@ -1,11 +1,11 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.functions.Library;
 import dev.varve.lua.Frame;
 import dev.varve.lua.LuaFunction;
 import dev.varve.lua.LuaTable;
 import dev.varve.lua.Values;
 import dev.varve.redis.CommandException;
+import dev.varve.sequencer.functions.Library;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;

@@ -1,8 +1,8 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.operations.KeyView;
 import dev.varve.lua.Supervisor;
 import dev.varve.redis.Origin;
+import dev.varve.sequencer.operations.KeyView;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Allocator;
 import java.util.concurrent.TimeUnit;

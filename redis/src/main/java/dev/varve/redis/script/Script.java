@@ -1,10 +1,10 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.functions.Library;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.lua.SyntaxException;
 import dev.varve.redis.CommandException;
+import dev.varve.sequencer.functions.Library;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;

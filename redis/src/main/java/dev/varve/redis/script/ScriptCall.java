@@ -1,12 +1,12 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Origin;
 import dev.varve.redis.ReplyBytes;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.Tenant;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;

@@ -1,6 +1,6 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.operations.KeyView;
+import dev.varve.sequencer.operations.KeyView;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

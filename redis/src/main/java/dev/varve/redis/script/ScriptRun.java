@@ -1,7 +1,5 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.KeyView;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.DepthException;
 import dev.varve.lua.Frame;
@@ -20,6 +18,8 @@ import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.redis.RedisCommands;
 import dev.varve.redis.ReplyWriter;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.KeyView;
 import dev.varve.storage.StoreException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

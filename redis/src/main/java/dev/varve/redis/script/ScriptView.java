@@ -1,14 +1,14 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.StoredValue;
-import dev.varve.commands.operations.Times;
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.StoredValue;
+import dev.varve.sequencer.operations.Times;
+import dev.varve.sequencer.operations.ValueLimits;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import java.util.function.Supplier;

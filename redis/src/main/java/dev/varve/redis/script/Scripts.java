@@ -1,9 +1,5 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.NumberedRead;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.lua.Chunk;
 import dev.varve.lua.Meter;
 import dev.varve.lua.Supervisor;
@@ -11,6 +7,10 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.RedisNode;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.NumberedRead;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.sharing.ThreadShare;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package dev.varve.redis.script;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package dev.varve.redis.streams;
 
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.operations.Rows;
 import dev.varve.storage.format.VarInt;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.varve.redis.streams;
 
-import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.Names;
+import dev.varve.sequencer.operations.Rows;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package dev.varve.redis.streams;
 
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.Numbers;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

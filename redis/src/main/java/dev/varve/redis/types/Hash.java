@@ -1,9 +1,9 @@
 package dev.varve.redis.types;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.collections.HashRows.Deadline;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.Rows.Row;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.collections.HashRows.Deadline;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.Rows.Row;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;

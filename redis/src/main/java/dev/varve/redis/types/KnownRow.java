@@ -1,6 +1,6 @@
 package dev.varve.redis.types;
 
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.operations.Rows;
 import java.util.Objects;
 
 /** A row that is known to exist. It is read only on demand, and without a scan. */

@@ -1,6 +1,6 @@
 package dev.varve.redis.types;
 
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.operations.Rows;
 
 /** A row whose value is in memory. It stays valid after the scan that has found it. */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.

@@ -1,7 +1,7 @@
 package dev.varve.redis.types;
 
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.Rows.Row;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.Rows.Row;
 
 /** A set: one row for each member. The value is empty, or the whole name if that is long. */
 public final class MemberSet extends NamedCollection {

@@ -1,9 +1,9 @@
 package dev.varve.redis.types;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.Rows.Row;
-import dev.varve.commands.operations.Rows.Visitor;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.Rows.Row;
+import dev.varve.sequencer.operations.Rows.Visitor;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

@@ -1,8 +1,8 @@
 package dev.varve.redis.types;
 
-import dev.varve.commands.operations.Rows;
-import dev.varve.commands.operations.Rows.Row;
-import dev.varve.commands.operations.Rows.Visitor;
+import dev.varve.sequencer.operations.Rows;
+import dev.varve.sequencer.operations.Rows.Row;
+import dev.varve.sequencer.operations.Rows.Visitor;
 import dev.varve.storage.memory.Allocator;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,7 @@
 package dev.varve.redis.types;
 
-import dev.varve.commands.operations.Rows.Row;
-import dev.varve.commands.operations.Rows.Visitor;
+import dev.varve.sequencer.operations.Rows.Row;
+import dev.varve.sequencer.operations.Rows.Visitor;
 
 /** Skips some rows, passes the next ones to a visitor, and then ends the scan. */
 final class Window implements Visitor {

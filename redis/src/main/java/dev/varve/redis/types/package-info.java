@@ -1,5 +1,5 @@
 /**
- * Hashes, sets, lists and sorted sets, each laid out on the {@link dev.varve.commands.operations.Rows} of one key.
+ * Hashes, sets, lists and sorted sets, each laid out on the {@link dev.varve.sequencer.operations.Rows} of one key.
  * {@code docs/formats/types.md} has the bytes.
  *
  * <p>The classes keep no state besides the rows, so two objects for the same key agree. They know nothing of commands

@@ -2,11 +2,11 @@ package dev.varve.redis.script;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.RedisNode;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;

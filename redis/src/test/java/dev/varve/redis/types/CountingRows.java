@@ -3,8 +3,8 @@ package dev.varve.redis.types;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;

@@ -4,10 +4,10 @@ import static dev.varve.redis.types.CountingRows.bytes;
 import static dev.varve.redis.types.CountingRows.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.collections.HashRows.Deadline;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Times;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.collections.HashRows.Deadline;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Times;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;

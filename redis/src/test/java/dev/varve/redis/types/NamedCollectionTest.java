@@ -4,7 +4,7 @@ import static dev.varve.redis.types.CountingRows.bytes;
 import static dev.varve.redis.types.CountingRows.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.KeyType;
+import dev.varve.sequencer.operations.KeyType;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;

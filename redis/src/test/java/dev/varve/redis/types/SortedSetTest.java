@@ -4,10 +4,10 @@ import static dev.varve.redis.types.CountingRows.bytes;
 import static dev.varve.redis.types.CountingRows.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Rows.Visitor;
 import dev.varve.redis.types.Range.Border;
 import dev.varve.redis.types.Range.Side;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Rows.Visitor;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -1,9 +1,9 @@
 package dev.varve.redisserver.cluster;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.events.EventSetting;
-import dev.varve.commands.users.SettingChange;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.events.EventSetting;
+import dev.varve.sequencer.users.SettingChange;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

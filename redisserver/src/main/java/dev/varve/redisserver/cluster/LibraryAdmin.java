@@ -1,10 +1,10 @@
 package dev.varve.redisserver.cluster;
 
-import dev.varve.commands.functions.Libraries;
-import dev.varve.commands.functions.Library;
-import dev.varve.commands.functions.LibraryChange;
-import dev.varve.commands.users.SettingChange;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.functions.Libraries;
+import dev.varve.sequencer.functions.Library;
+import dev.varve.sequencer.functions.LibraryChange;
+import dev.varve.sequencer.users.SettingChange;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

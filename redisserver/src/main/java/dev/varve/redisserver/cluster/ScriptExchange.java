@@ -1,6 +1,5 @@
 package dev.varve.redisserver.cluster;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.script.Script;
 import dev.varve.redis.script.SharedScripts;
 import dev.varve.redis.script.SharedScripts.Offer;
@@ -10,6 +9,7 @@ import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.admin.Questions;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.memory.Account;

@@ -1,12 +1,12 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.users.User;
 import dev.varve.protocol.UserRight;
 import dev.varve.protocol.UserStatus;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
+import dev.varve.sequencer.users.User;
 import dev.varve.service.Caller;
 import dev.varve.service.admin.UserAdmin;
 import java.util.HexFormat;

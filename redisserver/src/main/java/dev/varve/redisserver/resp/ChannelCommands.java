@@ -1,11 +1,11 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Publishing;
 import dev.varve.redisserver.waits.ChannelCensus;
 import dev.varve.redisserver.waits.SubscriptionKind;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;

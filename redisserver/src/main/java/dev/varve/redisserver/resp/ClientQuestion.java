@@ -1,8 +1,8 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import java.nio.charset.StandardCharsets;

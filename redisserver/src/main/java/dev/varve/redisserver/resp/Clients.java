@@ -1,12 +1,12 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.http.net.Connection;
 import dev.varve.http.net.EventLoopContext;
 import dev.varve.http.net.EventLoops;
 import dev.varve.redis.Arguments;
 import dev.varve.redisserver.resp.ClientQuestion.Action;
 import dev.varve.redisserver.waits.SubscriptionKind;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.admin.Questions.Topic;
 import io.netty.util.NetUtil;

@@ -1,6 +1,6 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.Numbers;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.nio.charset.StandardCharsets;

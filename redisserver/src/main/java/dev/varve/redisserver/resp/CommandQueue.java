@@ -1,9 +1,9 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Condition;
 import dev.varve.http.net.MemoryShare;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.sequencer.Condition;
 import dev.varve.service.SizeLimits;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -1,7 +1,7 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Database;
 import dev.varve.http.net.RequestMemory;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.storage.memory.Allocator;
 
 /** The memory of the command that a {@link CommandDecoder} reads, as far as its lengths are known. */

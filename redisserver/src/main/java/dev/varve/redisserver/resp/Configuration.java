@@ -1,8 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.events.EventSetting;
-import dev.varve.commands.operations.Numbers;
 import dev.varve.http.net.Refusals;
 import dev.varve.http.options.RespOptions;
 import dev.varve.http.traffic.SlowLog;
@@ -14,6 +11,9 @@ import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.script.Scripts;
 import dev.varve.redisserver.cluster.KeyEventsAdmin;
 import dev.varve.redisserver.waits.Tracking;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.events.EventSetting;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;

@@ -2,9 +2,6 @@ package dev.varve.redisserver.resp;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.functions.Libraries;
-import dev.varve.commands.functions.Library;
-import dev.varve.commands.functions.LibraryChange;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Glob;
@@ -12,6 +9,9 @@ import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.script.FunctionDump;
 import dev.varve.redis.script.Functions;
+import dev.varve.sequencer.functions.Libraries;
+import dev.varve.sequencer.functions.Library;
+import dev.varve.sequencer.functions.LibraryChange;
 import dev.varve.service.Permission;
 import java.util.List;
 import java.util.Locale;

@@ -1,10 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.functions.Libraries;
-import dev.varve.commands.functions.Library;
-import dev.varve.commands.functions.LibraryChange;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
 import dev.varve.http.net.Refusals;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
@@ -12,6 +7,11 @@ import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.script.FunctionDump;
 import dev.varve.redis.script.Functions;
 import dev.varve.redisserver.cluster.LibraryAdmin;
+import dev.varve.sequencer.functions.Libraries;
+import dev.varve.sequencer.functions.Library;
+import dev.varve.sequencer.functions.LibraryChange;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;

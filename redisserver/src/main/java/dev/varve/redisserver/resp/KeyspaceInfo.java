@@ -1,7 +1,7 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.Database;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.service.Caller;
 import dev.varve.service.CountsReader;
 import dev.varve.service.Permission;

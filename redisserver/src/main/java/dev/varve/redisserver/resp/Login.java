@@ -1,8 +1,8 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.RemoteClient;
 import dev.varve.redis.Arguments;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

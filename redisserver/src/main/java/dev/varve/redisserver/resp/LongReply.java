@@ -1,10 +1,10 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.RespEncoder;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.ReadTerms;
 import java.util.function.Consumer;
 

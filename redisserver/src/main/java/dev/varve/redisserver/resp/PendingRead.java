@@ -1,8 +1,8 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.http.net.Refusals;
 import dev.varve.http.net.RequestMemory;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;

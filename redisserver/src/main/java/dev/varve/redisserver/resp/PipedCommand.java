@@ -1,14 +1,14 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Condition;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.operations.Times;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Plan;
 import dev.varve.redis.RespEncoder;
 import dev.varve.redis.Task;
+import dev.varve.sequencer.Condition;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.operations.Times;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import java.util.ArrayList;

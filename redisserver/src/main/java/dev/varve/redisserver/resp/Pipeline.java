@@ -1,7 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.net.PendingAnswer;
 import dev.varve.http.net.Refusals;
 import dev.varve.http.net.RequestMemory;
@@ -9,6 +7,8 @@ import dev.varve.http.traffic.ClientWaits;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.RedisCall;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.memory.Allocator;

@@ -1,15 +1,15 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Condition;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Times;
 import dev.varve.http.net.Refusals;
 import dev.varve.http.net.RequestMemory;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyBytes;
 import dev.varve.redis.Task;
+import dev.varve.sequencer.Condition;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Times;
 import dev.varve.service.Caller;
 import dev.varve.service.Homes;
 import dev.varve.service.keys.KeyValueService;

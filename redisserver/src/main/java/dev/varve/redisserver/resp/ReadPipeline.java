@@ -1,13 +1,13 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Condition;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
 import dev.varve.http.metrics.Tally;
 import dev.varve.http.net.Refusals;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.RedisCall;
+import dev.varve.sequencer.Condition;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;

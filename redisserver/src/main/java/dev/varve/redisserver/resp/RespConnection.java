@@ -1,8 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.metrics.OperationKind;
 import dev.varve.http.metrics.Protocol;
 import dev.varve.http.net.Connection;
@@ -19,6 +16,9 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.RedisCommand;
 import dev.varve.redisserver.waits.SubscriptionKind;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;

@@ -1,6 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Times;
 import dev.varve.http.net.EventLoops;
 import dev.varve.http.net.PortContext;
 import dev.varve.http.net.PortSecurity;
@@ -11,6 +10,7 @@ import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.redis.RedisNode;
 import dev.varve.redis.script.Scripts;
+import dev.varve.sequencer.operations.Times;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions.Topic;

@@ -1,11 +1,11 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Glob;
 import dev.varve.redis.KeySearch;
 import dev.varve.redis.RandomKey;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.KeyType;
 import dev.varve.service.Caller;
 import dev.varve.service.CountsReader;
 import dev.varve.service.KeysReader;

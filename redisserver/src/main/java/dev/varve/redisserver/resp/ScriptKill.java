@@ -1,8 +1,8 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.redis.script.Scripts;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;

@@ -1,10 +1,10 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Plan;
 import dev.varve.redis.script.Script;
 import dev.varve.redisserver.cluster.ScriptExchange;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;

@@ -1,12 +1,12 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redisserver.waits.ShardCopies;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;

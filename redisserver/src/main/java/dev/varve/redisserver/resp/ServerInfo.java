@@ -1,6 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.functions.Libraries;
 import dev.varve.http.metrics.ProcessUsage;
 import dev.varve.http.metrics.Tally;
 import dev.varve.http.net.NetworkContext;
@@ -12,6 +11,7 @@ import dev.varve.redis.Plan;
 import dev.varve.redisserver.waits.Channels;
 import dev.varve.redisserver.waits.SubscriptionKind;
 import dev.varve.redisserver.waits.Tracking;
+import dev.varve.sequencer.functions.Libraries;
 import dev.varve.service.Permission;
 import dev.varve.service.admin.ClusterAdmin;
 import java.util.EnumSet;

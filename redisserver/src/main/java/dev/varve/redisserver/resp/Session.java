@@ -1,7 +1,7 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Database;
 import dev.varve.redis.CommandException;
+import dev.varve.sequencer.operations.Database;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 

@@ -1,6 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Operation;
 import dev.varve.http.net.BodyUpload;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
@@ -8,6 +7,7 @@ import dev.varve.redis.EmptyKey;
 import dev.varve.redis.Plan;
 import dev.varve.redis.RedisCommands;
 import dev.varve.redis.Task;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.WriteTerms;

@@ -1,6 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Numbers;
 import dev.varve.http.traffic.SlowLog;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.SlowRequests;
@@ -8,6 +7,7 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import java.nio.charset.StandardCharsets;

@@ -1,10 +1,10 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Operation;
 import dev.varve.http.net.TransferLease;
 import dev.varve.protocol.LongValue;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Slice;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.keys.Download;

@@ -1,10 +1,10 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redisserver.waits.Channels;
 import dev.varve.redisserver.waits.Message;
 import dev.varve.redisserver.waits.Subscriber;
 import dev.varve.redisserver.waits.SubscriptionKind;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import java.util.ArrayList;

@@ -1,12 +1,12 @@
 package dev.varve.redisserver.resp;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.Operation;
 import dev.varve.http.net.PendingAnswer;
 import dev.varve.redis.Plan;
 import dev.varve.redis.script.UndeclaredReads;
 import dev.varve.redisserver.waits.Tracking;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import java.util.ArrayDeque;

@@ -2,11 +2,11 @@ package dev.varve.redisserver.resp;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.Consistency;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
+import dev.varve.sequencer.Consistency;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import java.util.List;

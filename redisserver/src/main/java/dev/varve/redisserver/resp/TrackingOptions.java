@@ -1,9 +1,9 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.operations.Database;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redisserver.waits.Tracking;
+import dev.varve.sequencer.operations.Database;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.EnumSet;

@@ -1,9 +1,5 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.Condition;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
@@ -11,6 +7,10 @@ import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.Task;
 import dev.varve.redis.script.Script;
 import dev.varve.redis.script.Scripts;
+import dev.varve.sequencer.Condition;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;

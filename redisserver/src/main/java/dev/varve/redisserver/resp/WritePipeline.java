@@ -1,17 +1,17 @@
 package dev.varve.redisserver.resp;
 
-import dev.varve.commands.WaitObserver;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
 import dev.varve.http.net.Refusals;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Origin;
 import dev.varve.redis.Plan;
 import dev.varve.redis.RedisCall;
 import dev.varve.redis.Task;
+import dev.varve.sequencer.WaitObserver;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.WriteOutcome;
@@ -27,7 +27,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A pipeline that is one write, with a {@linkplain dev.varve.commands.Command#steps step} for each command that may
+ * A pipeline that is one write, with a {@linkplain dev.varve.sequencer.Command#steps step} for each command that may
  * change something. The memory for its replies must be there before the write is made, but only the leader
  * knows their size. So it is first submitted with a small limit. If the replies are larger, the leader changes nothing
  * and reports their size, and the pipeline is submitted again when it has the memory.

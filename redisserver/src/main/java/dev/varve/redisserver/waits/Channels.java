@@ -1,10 +1,10 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.ChannelRights;
 import dev.varve.redis.Audience;
 import dev.varve.redisserver.waits.Topics.Topic;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.ChannelRights;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;

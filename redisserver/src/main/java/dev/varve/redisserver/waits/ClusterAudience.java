@@ -1,8 +1,5 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.ChannelRights;
 import dev.varve.redis.Audience;
 import dev.varve.redis.Origin;
 import dev.varve.redis.Publication;
@@ -11,6 +8,9 @@ import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.ChannelRights;
 import dev.varve.service.ReadPool;
 import dev.varve.service.admin.Questions;
 import dev.varve.storage.StoreException;

@@ -1,13 +1,13 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.events.EventSetting;
-import dev.varve.commands.events.KeyEvent;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.User;
 import dev.varve.redis.Publishing;
 import dev.varve.redisserver.waits.Feed.Event;
 import dev.varve.redisserver.waits.Topics.Topic;
+import dev.varve.sequencer.events.EventSetting;
+import dev.varve.sequencer.events.KeyEvent;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.User;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
 import dev.varve.storage.memory.Allocator;

@@ -1,8 +1,8 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redisserver.waits.EventMemory.Charge;
 import dev.varve.redisserver.waits.Topics.Topic;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.LogFollower;
 import java.util.ArrayDeque;
 import java.util.Collections;

@@ -1,11 +1,11 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Audience;
 import dev.varve.redis.Publication;
 import dev.varve.redisserver.waits.Feed.Event;
 import dev.varve.redisserver.waits.Topics.Topic;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.LogFeed;
 import dev.varve.service.feeds.LogFeeds;

@@ -2,10 +2,6 @@ package dev.varve.redisserver.waits;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Demand;
 import dev.varve.redis.RedisCommands;
@@ -16,6 +12,10 @@ import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.FeedRpc;

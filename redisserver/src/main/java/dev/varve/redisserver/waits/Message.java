@@ -1,8 +1,8 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.users.ChannelRights;
-import dev.varve.commands.users.Right;
 import dev.varve.redisserver.waits.EventMemory.Charge;
+import dev.varve.sequencer.users.ChannelRights;
+import dev.varve.sequencer.users.Right;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.storage.format.ScopedChannel;

@@ -1,6 +1,6 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.feeds.RangeLogs.Confirmed;
 import dev.varve.service.feeds.RemoteRanges;

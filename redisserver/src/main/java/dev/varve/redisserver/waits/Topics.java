@@ -1,9 +1,9 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.users.ChannelRights;
-import dev.varve.commands.users.User;
 import dev.varve.redis.Glob;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.users.ChannelRights;
+import dev.varve.sequencer.users.User;
 import dev.varve.storage.KeyRange;
 import java.util.Collection;
 import java.util.EnumMap;

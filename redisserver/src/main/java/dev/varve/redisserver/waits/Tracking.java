@@ -1,8 +1,8 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;

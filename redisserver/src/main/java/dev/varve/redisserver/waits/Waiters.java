@@ -1,8 +1,8 @@
 package dev.varve.redisserver.waits;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Demand;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;

@@ -4,14 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Demand;
 import dev.varve.redis.RedisCommands;
 import dev.varve.redisserver.waits.KeyLooks.Question;
 import dev.varve.redisserver.waits.KeyLooks.Sight;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.testkit.GoldenFile;
 import java.io.IOException;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import org.junit.jupiter.api.Test;
 

@@ -2,9 +2,6 @@ package dev.varve.redisserver.waits;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.User;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Demand;
 import dev.varve.redis.Publication;
@@ -12,6 +9,9 @@ import dev.varve.redis.RedisCommands;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.User;
 import dev.varve.service.AuditLog;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ReadPool;

@@ -3,8 +3,8 @@ package dev.varve.redisserver.resp;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.functions.Libraries;
 import dev.varve.redis.script.FunctionDump;
+import dev.varve.sequencer.functions.Libraries;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.Store;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.varve.replication.group;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 

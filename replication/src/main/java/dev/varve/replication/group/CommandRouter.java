@@ -1,14 +1,14 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.shards.WrongShard;
-import dev.varve.commands.sharing.FairBudget;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.shards.WrongShard;
+import dev.varve.sequencer.sharing.FairBudget;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.Ticker;

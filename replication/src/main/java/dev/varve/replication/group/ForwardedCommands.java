@@ -1,14 +1,14 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.WaitObserver;
-import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.transport.CallHandler;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.WaitObserver;
+import dev.varve.sequencer.operations.EncodedOperation;
 import dev.varve.storage.memory.Allocator;
 import java.util.ArrayDeque;
 import java.util.Deque;

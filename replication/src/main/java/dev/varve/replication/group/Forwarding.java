@@ -1,7 +1,5 @@
 package dev.varve.replication.group;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
@@ -9,6 +7,8 @@ import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import java.util.List;

@@ -1,8 +1,5 @@
 package dev.varve.replication.group;
 
-import dev.varve.commands.Outcome;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
@@ -10,6 +7,9 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;

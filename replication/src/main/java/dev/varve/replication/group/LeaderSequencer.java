@@ -1,9 +1,9 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.WriteSequencer;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.WriteSequencer;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Periods;

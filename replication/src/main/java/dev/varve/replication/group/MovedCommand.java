@@ -1,8 +1,8 @@
 package dev.varve.replication.group;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.StoreException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

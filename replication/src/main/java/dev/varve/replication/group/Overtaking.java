@@ -1,6 +1,6 @@
 package dev.varve.replication.group;
 
-import dev.varve.commands.Command;
+import dev.varve.sequencer.Command;
 import java.util.Arrays;
 import java.util.BitSet;
 

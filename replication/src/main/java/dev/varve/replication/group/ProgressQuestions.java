@@ -1,9 +1,9 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.WaitObserver;
 import dev.varve.replication.messages.ProgressCodec;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.WaitObserver;
 import dev.varve.storage.io.Ticker;
 import java.util.ArrayList;
 import java.util.List;

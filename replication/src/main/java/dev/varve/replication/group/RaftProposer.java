@@ -1,10 +1,10 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Proposer;
-import dev.varve.commands.SystemRows;
 import dev.varve.replication.raft.ProposalException;
 import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.sequencer.Proposer;
+import dev.varve.sequencer.SystemRows;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;

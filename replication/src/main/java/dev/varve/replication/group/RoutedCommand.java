@@ -1,13 +1,13 @@
 package dev.varve.replication.group;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.WaitObserver;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.WaitObserver;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.memory.Allocator;

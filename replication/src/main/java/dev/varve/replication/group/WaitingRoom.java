@@ -1,6 +1,6 @@
 package dev.varve.replication.group;
 
-import dev.varve.commands.sharing.FairBudget;
+import dev.varve.sequencer.sharing.FairBudget;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.function.BooleanSupplier;

@@ -1,8 +1,8 @@
 package dev.varve.replication.group;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.WriteSequencer;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.WriteSequencer;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.maintenance.WritePacer;
 import java.util.ArrayDeque;

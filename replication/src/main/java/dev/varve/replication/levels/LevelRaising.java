@@ -1,6 +1,5 @@
 package dev.varve.replication.levels;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.members.AbsentMembers;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.KnownMembers;
@@ -12,6 +11,7 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.ClusterLevel;

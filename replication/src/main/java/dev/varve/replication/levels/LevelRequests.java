@@ -1,7 +1,5 @@
 package dev.varve.replication.levels;
 
-import dev.varve.commands.Outcome;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
@@ -9,6 +7,8 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.ClusterLevel;

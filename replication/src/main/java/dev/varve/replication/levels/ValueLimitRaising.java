@@ -1,9 +1,5 @@
 package dev.varve.replication.levels;
 
-import dev.varve.commands.operations.NodeLimits;
-import dev.varve.commands.operations.ValueLimitRow;
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.members.AbsentMembers;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.KnownMembers;
@@ -17,6 +13,10 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.operations.NodeLimits;
+import dev.varve.sequencer.operations.ValueLimitRow;
+import dev.varve.sequencer.operations.ValueLimits;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;

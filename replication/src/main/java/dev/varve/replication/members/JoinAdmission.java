@@ -1,6 +1,5 @@
 package dev.varve.replication.members;
 
-import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.replication.members.NodeObserver.MemberEvent;
 import dev.varve.replication.messages.GrowingPause;
 import dev.varve.replication.messages.MessageIds;
@@ -8,6 +7,7 @@ import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.operations.ValueLimitRow;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;

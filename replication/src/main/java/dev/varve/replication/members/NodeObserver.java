@@ -1,6 +1,6 @@
 package dev.varve.replication.members;
 
-import dev.varve.commands.Sender;
+import dev.varve.sequencer.Sender;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

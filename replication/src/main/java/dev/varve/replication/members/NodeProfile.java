@@ -1,8 +1,8 @@
 package dev.varve.replication.members;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.NodeLimits;
-import dev.varve.commands.operations.ValueLimits;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.NodeLimits;
+import dev.varve.sequencer.operations.ValueLimits;
 import dev.varve.storage.Store;
 import dev.varve.storage.format.ClusterLevel;
 import java.time.Instant;

@@ -1,6 +1,6 @@
 package dev.varve.replication.messages;
 
-import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.sequencer.operations.EncodedOperation;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

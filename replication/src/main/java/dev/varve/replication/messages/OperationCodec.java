@@ -1,11 +1,11 @@
 package dev.varve.replication.messages;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package dev.varve.replication.messages;
 
-import dev.varve.commands.RequestId;
+import dev.varve.sequencer.RequestId;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

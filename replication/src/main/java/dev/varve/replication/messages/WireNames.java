@@ -1,7 +1,7 @@
 package dev.varve.replication.messages;
 
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.Operation;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.StoreException;
 import java.util.HashMap;
 import java.util.Map;

@@ -1,8 +1,5 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.operations.NodeLimits;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.levels.LevelRaising;
 import dev.varve.replication.levels.LevelRise;
 import dev.varve.replication.levels.ValueLimitRaising;
@@ -26,6 +23,9 @@ import dev.varve.replication.reconfiguration.Membership;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.users.SecretQuestions;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.operations.NodeLimits;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;

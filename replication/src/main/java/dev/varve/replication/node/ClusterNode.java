@@ -1,8 +1,6 @@
 package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Sender;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
@@ -16,6 +14,8 @@ import dev.varve.replication.transport.TransportIdentity;
 import dev.varve.replication.transport.TransportOptions;
 import dev.varve.replication.transport.TransportSecurity;
 import dev.varve.replication.users.ServedUsers;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;

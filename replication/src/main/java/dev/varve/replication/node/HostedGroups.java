@@ -1,8 +1,8 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.repair.FallbackKeys;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.Store;
 import java.io.IOException;
 import java.util.List;

@@ -1,17 +1,17 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.OverdueKeys;
-import dev.varve.commands.SequencerStats;
-import dev.varve.commands.collections.StoredCounts;
-import dev.varve.commands.operations.Times;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.repair.ReplicaDigests;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.OverdueKeys;
+import dev.varve.sequencer.SequencerStats;
+import dev.varve.sequencer.collections.StoredCounts;
+import dev.varve.sequencer.operations.Times;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;

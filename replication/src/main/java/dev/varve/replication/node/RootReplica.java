@@ -2,8 +2,6 @@ package dev.varve.replication.node;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeObserver;
@@ -11,6 +9,8 @@ import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.users.ClusterUsers;
 import dev.varve.replication.users.ServedUsers;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;

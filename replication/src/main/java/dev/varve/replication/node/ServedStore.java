@@ -1,10 +1,10 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.Sender;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.scans.ScanCursors;
 import dev.varve.replication.users.ServedUsers;
+import dev.varve.sequencer.Sender;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
 import java.util.ArrayList;

@@ -1,10 +1,10 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.SystemRows;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.raft.Transfers;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.SystemRows;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.function.Consumer;

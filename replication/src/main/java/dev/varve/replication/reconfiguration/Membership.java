@@ -1,9 +1,5 @@
 package dev.varve.replication.reconfiguration;
 
-import dev.varve.commands.CommandRights;
-import dev.varve.commands.Sender;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.KnownMembers;
@@ -25,6 +21,10 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.CommandRights;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.RaftConfiguration;

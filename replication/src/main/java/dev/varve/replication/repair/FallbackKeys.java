@@ -1,8 +1,8 @@
 package dev.varve.replication.repair;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.repair.PeerRows.Fetched;
 import dev.varve.replication.repair.PeerRows.Page;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;

@@ -1,6 +1,5 @@
 package dev.varve.replication.repair;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -8,6 +7,7 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.maintenance.RepairSource;
 import dev.varve.storage.versions.RangeDigest;

@@ -1,7 +1,7 @@
 package dev.varve.replication.rpc;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;

@@ -1,9 +1,9 @@
 package dev.varve.replication.rpc;
 
-import dev.varve.commands.Outcome;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
+import dev.varve.sequencer.Outcome;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;

@@ -1,12 +1,12 @@
 package dev.varve.replication.scans;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.format.RaftConfiguration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

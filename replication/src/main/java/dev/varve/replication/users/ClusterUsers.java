@@ -1,11 +1,5 @@
 package dev.varve.replication.users;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Sender;
-import dev.varve.commands.users.SettingChange;
-import dev.varve.commands.users.UserDecision.Refusal;
-import dev.varve.commands.users.UserOutcome;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.group.AppliedQuestions;
 import dev.varve.replication.group.BaseLevel;
 import dev.varve.replication.group.GroupRequests;
@@ -19,6 +13,12 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.users.SettingChange;
+import dev.varve.sequencer.users.UserDecision.Refusal;
+import dev.varve.sequencer.users.UserOutcome;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.StateMachine;

@@ -1,10 +1,10 @@
 package dev.varve.replication.users;
 
-import dev.varve.commands.LocalSequencer;
-import dev.varve.commands.Sender;
-import dev.varve.commands.users.SettingChange;
-import dev.varve.commands.users.UserOutcome;
-import dev.varve.commands.users.Users;
+import dev.varve.sequencer.LocalSequencer;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.users.SettingChange;
+import dev.varve.sequencer.users.UserOutcome;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.Durability;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;

@@ -1,8 +1,5 @@
 package dev.varve.replication.users;
 
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.SecretUses;
-import dev.varve.commands.users.SecretUses.Report;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -10,6 +7,9 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.SecretUses;
+import dev.varve.sequencer.users.SecretUses.Report;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -2,10 +2,10 @@ package dev.varve.replication.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;

@@ -3,12 +3,12 @@ package dev.varve.replication.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,10 +1,10 @@
 package dev.varve.replication.group;
 
-import static dev.varve.commands.WriteSequencer.NO_DEADLINE;
+import static dev.varve.sequencer.WriteSequencer.NO_DEADLINE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.maintenance.WritePacer;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -2,13 +2,13 @@ package dev.varve.replication.members;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Sender;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Outsider;
 import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.reconfiguration.Membership;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Sender;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.ArrayDeque;

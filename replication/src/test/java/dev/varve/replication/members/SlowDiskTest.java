@@ -3,12 +3,12 @@ package dev.varve.replication.members;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Sender;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.reconfiguration.MemberChange;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Sender;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;

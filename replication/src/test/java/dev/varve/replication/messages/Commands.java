@@ -1,9 +1,9 @@
 package dev.varve.replication.messages;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Operation;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Operation;
 import java.util.List;
 
 /** Commands of an anonymous sender. */

@@ -2,9 +2,9 @@ package dev.varve.replication.messages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.failures.FailureReason;
-import dev.varve.commands.users.UserDecision.Refusal;
-import dev.varve.commands.users.UserOutcome;
+import dev.varve.sequencer.failures.FailureReason;
+import dev.varve.sequencer.users.UserDecision.Refusal;
+import dev.varve.sequencer.users.UserOutcome;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.List;

@@ -2,8 +2,8 @@ package dev.varve.replication.messages;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Write;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Write;
 import dev.varve.storage.KeyRange;
 
 /** A command with each kind of condition and change. */

@@ -2,8 +2,8 @@ package dev.varve.replication.messages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.users.SettingChange;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.users.SettingChange;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;

@@ -3,12 +3,12 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.Operation;
 import dev.varve.replication.messages.Commands;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;

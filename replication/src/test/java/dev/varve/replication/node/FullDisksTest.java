@@ -3,8 +3,8 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
 import dev.varve.replication.messages.Commands;
+import dev.varve.sequencer.Command;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.DurableEntries;

@@ -1,8 +1,5 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeCredentials;
@@ -10,6 +7,9 @@ import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.raft.InterceptedFiles;
 import dev.varve.replication.repair.DamagedRead;
 import dev.varve.replication.transport.Peers;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.operations.EncodedOperation;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

@@ -5,12 +5,12 @@ import static dev.varve.replication.node.InProcessCluster.until;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;

@@ -1,7 +1,7 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.Consistency;
 import dev.varve.replication.members.ClusterOptions;
+import dev.varve.sequencer.Consistency;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package dev.varve.replication.node;
 
-import dev.varve.commands.users.Users;
 import dev.varve.replication.members.AwaitedNodes;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
@@ -20,6 +19,7 @@ import dev.varve.replication.reconfiguration.Membership;
 import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.Store;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.io.Environment;

@@ -3,9 +3,9 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Write;
 import dev.varve.replication.messages.Commands;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Write;
 import dev.varve.storage.StoreException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

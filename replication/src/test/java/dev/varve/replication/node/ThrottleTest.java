@@ -3,8 +3,8 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Write;
 import dev.varve.replication.messages.Commands;
+import dev.varve.sequencer.Write;
 import dev.varve.storage.StoreStats;
 import java.util.ArrayList;
 import java.util.List;

@@ -5,12 +5,12 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.Operation;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;

@@ -3,13 +3,13 @@ package dev.varve.replication.repair;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.operations.Expiry;
-import dev.varve.commands.operations.Operation;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.operations.Expiry;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

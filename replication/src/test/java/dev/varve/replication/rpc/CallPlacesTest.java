@@ -3,7 +3,7 @@ package dev.varve.replication.rpc;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;

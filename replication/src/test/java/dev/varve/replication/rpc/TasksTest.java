@@ -3,7 +3,7 @@ package dev.varve.replication.rpc;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.List;

@@ -3,13 +3,13 @@ package dev.varve.replication.transfer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.operations.EncodedOperation.Decoder;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.messages.SampleCommand;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.operations.EncodedOperation.Decoder;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;

@@ -12,8 +12,6 @@ import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.google.protobuf.ByteString;
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome.Failed;
 import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.Forwarding;
 import dev.varve.replication.group.ForwardingTurns;
@@ -21,6 +19,8 @@ import dev.varve.replication.group.WaitingRoom;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Calls;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome.Failed;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
@@ -205,7 +205,7 @@ class ShardTransportTest {
         }
 
         @Override
-        public void decide(Command command, long deadlineNanos, Consumer<dev.varve.commands.Outcome> callback) {
+        public void decide(Command command, long deadlineNanos, Consumer<dev.varve.sequencer.Outcome> callback) {
             throw new AssertionError("a does not lead");
         }
     }

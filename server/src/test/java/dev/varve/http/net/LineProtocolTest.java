@@ -3,13 +3,13 @@ package dev.varve.http.net;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.http.metrics.OperationKind;
 import dev.varve.http.metrics.Protocol;
 import dev.varve.http.options.Timeouts;
 import dev.varve.http.traffic.RequestFacts;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.server.ManualTime;
 import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;

@@ -1,7 +1,5 @@
 package dev.varve.service.admin;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ReplicaComparison;
@@ -11,6 +9,8 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

@@ -1,6 +1,5 @@
 package dev.varve.service.admin;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.messages.MessageIds;
@@ -10,6 +9,7 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,9 +1,5 @@
 package dev.varve.service.admin;
 
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.SecretUses;
-import dev.varve.commands.users.User;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.ReplicaComparison;
@@ -11,6 +7,10 @@ import dev.varve.protocol.UserRight;
 import dev.varve.protocol.UserStatus;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.repair.ReplicaDigests;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.SecretUses;
+import dev.varve.sequencer.users.User;
 import dev.varve.storage.ScrubStatus;
 import dev.varve.storage.Store;
 import dev.varve.storage.format.ClusterLevel;

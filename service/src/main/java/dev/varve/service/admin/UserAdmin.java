@@ -1,15 +1,15 @@
 package dev.varve.service.admin;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.SettingChange;
-import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserDecision.Refusal;
-import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.UserRight;
 import dev.varve.protocol.UserStatus;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.SettingChange;
+import dev.varve.sequencer.users.User;
+import dev.varve.sequencer.users.UserDecision.Refusal;
+import dev.varve.sequencer.users.UserOutcome;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

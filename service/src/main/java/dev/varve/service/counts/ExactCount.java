@@ -2,7 +2,7 @@ package dev.varve.service.counts;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoredCursor;

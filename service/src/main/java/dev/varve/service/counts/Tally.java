@@ -2,8 +2,8 @@ package dev.varve.service.counts;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.OverdueKeys;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.OverdueKeys;
 import dev.varve.storage.Changes;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;

@@ -1,6 +1,6 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import java.time.Duration;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import java.time.Duration;
 import java.util.ArrayList;

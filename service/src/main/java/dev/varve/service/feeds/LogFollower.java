@@ -1,6 +1,6 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;

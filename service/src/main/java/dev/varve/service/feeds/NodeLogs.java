@@ -1,8 +1,8 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.Handover;
 import dev.varve.service.ReadPool;
 import dev.varve.service.RevisionToken;

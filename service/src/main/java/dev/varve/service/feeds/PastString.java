@@ -1,9 +1,9 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.collections.KeyRows;
-import dev.varve.commands.operations.ChunkedString;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.collections.KeyRows;
+import dev.varve.sequencer.operations.ChunkedString;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

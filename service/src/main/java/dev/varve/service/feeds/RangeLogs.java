@@ -1,8 +1,8 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;

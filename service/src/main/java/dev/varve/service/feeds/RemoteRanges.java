@@ -1,7 +1,7 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntConsumer;

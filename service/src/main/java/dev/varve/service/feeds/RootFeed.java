@@ -1,6 +1,6 @@
 package dev.varve.service.feeds;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.Changes;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;

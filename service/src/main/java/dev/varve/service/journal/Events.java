@@ -1,12 +1,12 @@
 package dev.varve.service.journal;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.users.Right;
 import dev.varve.protocol.Event;
 import dev.varve.protocol.EventList;
 import dev.varve.protocol.ShownKey;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.NodeObserver;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.users.Right;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;

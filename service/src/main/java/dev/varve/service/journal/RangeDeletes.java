@@ -1,9 +1,9 @@
 package dev.varve.service.journal;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.operations.Database;
 import dev.varve.protocol.Event;
 import dev.varve.protocol.ShownKey;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.storage.KeyRange;
 import java.time.Instant;
 import java.util.ArrayList;

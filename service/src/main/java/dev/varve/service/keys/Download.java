@@ -1,8 +1,8 @@
 package dev.varve.service.keys;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.LongValue;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ServiceException;

@@ -1,10 +1,10 @@
 package dev.varve.service.keys;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.ReadableRanges;
-import dev.varve.commands.users.User;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.ReadableRanges;
+import dev.varve.sequencer.users.User;
 import dev.varve.service.CountsReader;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ReadTerms;

@@ -1,11 +1,11 @@
 package dev.varve.service.keys;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.User;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.User;
 import dev.varve.service.AccessControl;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.counts.KeySpread;

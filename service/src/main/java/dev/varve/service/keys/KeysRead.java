@@ -1,6 +1,6 @@
 package dev.varve.service.keys;
 
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.service.Caller;
 import dev.varve.service.KeysReader;
 import dev.varve.service.ReadPool;

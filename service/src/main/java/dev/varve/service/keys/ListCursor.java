@@ -2,8 +2,8 @@ package dev.varve.service.keys;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.service.Folders;
 import dev.varve.service.RangeQuery;
 import dev.varve.storage.KeyRange;

@@ -2,15 +2,15 @@ package dev.varve.service.keys;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.collections.HashRows;
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.collections.KeyRows;
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.CollectionTypes;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.PartReader;
-import dev.varve.commands.operations.Rows;
 import dev.varve.protocol.LongValue;
+import dev.varve.sequencer.collections.HashRows;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.collections.KeyRows;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.PartReader;
+import dev.varve.sequencer.operations.Rows;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadPool;

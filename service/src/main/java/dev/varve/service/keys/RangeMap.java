@@ -1,12 +1,12 @@
 package dev.varve.service.keys;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Condition.Unchanged;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.users.User;
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Condition.Unchanged;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.users.User;
 import dev.varve.service.Caller;
 import dev.varve.service.CountsReader;
 import dev.varve.service.Homes;

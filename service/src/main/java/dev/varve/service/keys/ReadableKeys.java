@@ -1,7 +1,7 @@
 package dev.varve.service.keys;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.operations.KeyType;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.operations.KeyType;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredCursor;
 import java.util.Iterator;

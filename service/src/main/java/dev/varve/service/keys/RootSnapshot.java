@@ -2,9 +2,9 @@ package dev.varve.service.keys;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.service.Handover;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadPool;

@@ -1,6 +1,6 @@
 package dev.varve.service.keys;
 
-import dev.varve.commands.Condition.Unchanged;
+import dev.varve.sequencer.Condition.Unchanged;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.Reading;

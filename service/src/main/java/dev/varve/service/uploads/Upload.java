@@ -1,10 +1,10 @@
 package dev.varve.service.uploads;
 
-import dev.varve.commands.UploadStep;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.ChunkedString;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
+import dev.varve.sequencer.UploadStep;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.Caller;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;

@@ -1,8 +1,8 @@
 package dev.varve.service.uploads;
 
-import dev.varve.commands.collections.Generation;
-import dev.varve.commands.collections.Thresholds;
-import dev.varve.commands.operations.ChunkedString;
+import dev.varve.sequencer.collections.Generation;
+import dev.varve.sequencer.collections.Thresholds;
+import dev.varve.sequencer.operations.ChunkedString;
 import dev.varve.service.SizeLimits;
 import dev.varve.storage.format.RowKeys;
 import org.jspecify.annotations.Nullable;

@@ -1,8 +1,8 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LogFeed;
 import dev.varve.service.feeds.LogFeeds;

@@ -1,6 +1,6 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.operations.KeyType;
+import dev.varve.sequencer.operations.KeyType;
 import org.jspecify.annotations.Nullable;
 
 /** Receives a change that a watch reports. */

@@ -1,8 +1,8 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.PastString;

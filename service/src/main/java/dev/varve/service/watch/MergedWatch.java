@@ -1,6 +1,6 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;

@@ -1,7 +1,7 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LeaderContact;

@@ -1,6 +1,6 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.collections.Head;
+import dev.varve.sequencer.collections.Head;
 import dev.varve.storage.Change;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;

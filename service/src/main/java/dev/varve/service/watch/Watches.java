@@ -1,9 +1,9 @@
 package dev.varve.service.watch;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.FairBudget;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.FairBudget;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;

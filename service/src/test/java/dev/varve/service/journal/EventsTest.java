@@ -3,10 +3,10 @@ package dev.varve.service.journal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.operations.Database;
 import dev.varve.protocol.Event;
 import dev.varve.replication.members.NodeObserver.Predecessor;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.storage.KeyRange;
 import java.time.Instant;
 import java.util.List;

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.withinPercentage;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.AccessControl;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;

@@ -1,6 +1,5 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -9,6 +8,7 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.KnownShards;

@@ -1,13 +1,13 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;

@@ -1,6 +1,5 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.commands.shards.AttemptId;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.NodeHost;
@@ -9,6 +8,7 @@ import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.shards.AttemptId;
 import dev.varve.sharding.admin.Recovery.Question;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;

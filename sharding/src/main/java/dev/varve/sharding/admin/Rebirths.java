@@ -1,7 +1,5 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -13,6 +11,8 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.RestoredRow;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.replicas.LostShards.Rebirth;

@@ -1,8 +1,5 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.failures.FailureReason;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -14,6 +11,9 @@ import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.failures.FailureReason;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;

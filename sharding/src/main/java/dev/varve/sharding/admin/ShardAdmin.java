@@ -1,10 +1,10 @@
 package dev.varve.sharding.admin;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.AttemptId;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.rpc.Peers;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.AttemptId;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;

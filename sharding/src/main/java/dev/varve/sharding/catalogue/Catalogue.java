@@ -1,8 +1,8 @@
 package dev.varve.sharding.catalogue;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.GoneShards;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.GoneShards;
 import dev.varve.sharding.replicas.ShardPlaces;
 import java.time.Duration;
 import java.util.ArrayList;

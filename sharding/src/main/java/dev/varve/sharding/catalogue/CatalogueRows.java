@@ -2,12 +2,12 @@ package dev.varve.sharding.catalogue;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.GoneShards;
-import dev.varve.commands.shards.MergePlan;
-import dev.varve.commands.shards.PinRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.GoneShards;
+import dev.varve.sequencer.shards.MergePlan;
+import dev.varve.sequencer.shards.PinRow;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;

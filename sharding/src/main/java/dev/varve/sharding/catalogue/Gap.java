@@ -1,6 +1,6 @@
 package dev.varve.sharding.catalogue;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.Arrays;

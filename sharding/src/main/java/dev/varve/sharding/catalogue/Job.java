@@ -1,7 +1,7 @@
 package dev.varve.sharding.catalogue;
 
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.MergePlan;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,11 +1,11 @@
 package dev.varve.sharding.catalogue;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PinRow;
-import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PinRow;
+import dev.varve.sequencer.shards.RestoredRow;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.sharding.replicas.ShardPlaces;

@@ -1,8 +1,8 @@
 package dev.varve.sharding.catalogue;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.storage.KeyRange;
 import java.util.Arrays;
 import java.util.Collection;

@@ -1,8 +1,8 @@
 package dev.varve.sharding.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;

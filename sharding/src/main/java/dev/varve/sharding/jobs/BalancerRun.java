@@ -1,7 +1,7 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Places;

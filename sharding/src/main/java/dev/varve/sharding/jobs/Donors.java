@@ -1,7 +1,7 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.replicas.Survivor;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;

@@ -1,12 +1,12 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.CommandRights;
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.CommandRights;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.users.Users;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.storage.StoreException;

@@ -1,7 +1,7 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;

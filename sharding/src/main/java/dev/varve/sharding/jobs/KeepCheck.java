@@ -1,6 +1,6 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.CommandRights.shown;
+import static dev.varve.sequencer.CommandRights.shown;
 import static dev.varve.sharding.jobs.RequestCheck.invalid;
 
 import dev.varve.sharding.catalogue.Catalogue;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -2,10 +2,10 @@ package dev.varve.sharding.jobs;
 
 import static dev.varve.sharding.jobs.RequestCheck.invalid;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.RestoredRow;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.replicas.LostShards.Archive;

@@ -4,10 +4,10 @@ import static dev.varve.sharding.jobs.RequestCheck.invalid;
 import static dev.varve.sharding.jobs.RequestCheck.later;
 import static dev.varve.sharding.jobs.RequestCheck.refusal;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Places;
 import dev.varve.sharding.catalogue.Catalogue;

@@ -1,8 +1,8 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Merge;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.protocol.MergeOrders;
 import dev.varve.sharding.protocol.MergeStatus;
 import dev.varve.sharding.replicas.ShardParts;

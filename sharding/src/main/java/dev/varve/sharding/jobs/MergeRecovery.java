@@ -1,8 +1,8 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Merge;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import java.util.ArrayList;

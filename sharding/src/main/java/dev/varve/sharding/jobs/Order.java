@@ -1,11 +1,11 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sequencer.shards.MergePlan;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,10 +1,10 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.leader.ShardLeader;

@@ -1,7 +1,7 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Intake;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.Intake;
 import dev.varve.sharding.catalogue.Job;
 import java.util.Collection;
 import java.util.Comparator;

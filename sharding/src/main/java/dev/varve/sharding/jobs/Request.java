@@ -1,11 +1,11 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sequencer.Sender;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import org.jspecify.annotations.Nullable;

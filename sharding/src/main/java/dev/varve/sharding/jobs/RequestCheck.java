@@ -1,12 +1,12 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.CommandRights.shown;
+import static dev.varve.sequencer.CommandRights.shown;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sharding.balance.Plan;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;

@@ -1,7 +1,7 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.balance.Places;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;

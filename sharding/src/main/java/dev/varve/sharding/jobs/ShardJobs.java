@@ -1,7 +1,6 @@
 package dev.varve.sharding.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.GrowingPause;
@@ -10,6 +9,7 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Sender;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;

@@ -1,9 +1,9 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;

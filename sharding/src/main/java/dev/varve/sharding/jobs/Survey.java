@@ -1,8 +1,6 @@
 package dev.varve.sharding.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
@@ -12,6 +10,8 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.replicas.ReplicaReport;

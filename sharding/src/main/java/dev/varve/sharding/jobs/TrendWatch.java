@@ -1,10 +1,10 @@
 package dev.varve.sharding.jobs;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.LoadReport;
 import dev.varve.sharding.balance.Observer;

@@ -1,11 +1,11 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.Role;
-import dev.varve.commands.ShardSteps;
-import dev.varve.commands.SystemRows;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.DecisionRow;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.Role;
+import dev.varve.sequencer.ShardSteps;
+import dev.varve.sequencer.SystemRows;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.DecisionRow;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.storage.Entry;

@@ -1,12 +1,12 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.Progress;
-import dev.varve.commands.Role;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.Progress;
+import dev.varve.sequencer.Role;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.LockId;
 import dev.varve.sharding.protocol.LockMemory;
 import dev.varve.sharding.protocol.ShardReply;

@@ -2,8 +2,8 @@ package dev.varve.sharding.leader;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.protocol.LockSet;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.SequencerMemory;
-import dev.varve.commands.sharing.FairBudget;
+import dev.varve.sequencer.SequencerMemory;
+import dev.varve.sequencer.sharing.FairBudget;
 import dev.varve.sharding.protocol.LockMemory;
 
 /** The memory for the keys that commands across shards lock. All shards of a node share it. Thread-safe. */

@@ -1,16 +1,16 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.Proposer;
-import dev.varve.commands.ShardSteps;
-import dev.varve.commands.SystemRows;
-import dev.varve.commands.copy.PageBuilder;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Intake.Position;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergePlan;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.Proposer;
+import dev.varve.sequencer.ShardSteps;
+import dev.varve.sequencer.SystemRows;
+import dev.varve.sequencer.copy.PageBuilder;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Intake.Position;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.MergePlan;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.MergeHost;
 import dev.varve.sharding.protocol.MergeStatus;
 import dev.varve.sharding.protocol.MergeStatus.State;

@@ -1,9 +1,9 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.ShardSteps;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergePlan;
+import dev.varve.sequencer.ShardSteps;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sharding.protocol.MergeHost;
 import dev.varve.sharding.protocol.MergeOrders;
 import dev.varve.sharding.protocol.MergeStatus;

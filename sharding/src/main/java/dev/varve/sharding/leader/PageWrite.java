@@ -1,15 +1,15 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.ClientSlot;
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.RequestRecord;
-import dev.varve.commands.Role;
-import dev.varve.commands.Sender;
-import dev.varve.commands.ShardSteps;
-import dev.varve.commands.Write;
-import dev.varve.commands.copy.PageBuilder;
-import dev.varve.commands.copy.PageBuilder.Change;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.ClientSlot;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.RequestRecord;
+import dev.varve.sequencer.Role;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.ShardSteps;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.copy.PageBuilder;
+import dev.varve.sequencer.copy.PageBuilder.Change;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.storage.Entry;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameEncoder;

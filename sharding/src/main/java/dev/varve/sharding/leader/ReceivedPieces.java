@@ -1,11 +1,11 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.Proposer;
-import dev.varve.commands.RowSweeper;
-import dev.varve.commands.ShardSteps;
-import dev.varve.commands.collections.Generation;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.Proposer;
+import dev.varve.sequencer.RowSweeper;
+import dev.varve.sequencer.ShardSteps;
+import dev.varve.sequencer.collections.Generation;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.storage.StoreException;

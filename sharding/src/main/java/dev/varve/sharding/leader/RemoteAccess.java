@@ -1,11 +1,11 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.ForeignKeys;
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.RunState;
-import dev.varve.commands.operations.UnchangedSince;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.ForeignKeys;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.RunState;
+import dev.varve.sequencer.operations.UnchangedSince;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.LockSet;
 import dev.varve.sharding.protocol.RemoteKeys;
 import dev.varve.sharding.protocol.Setback;

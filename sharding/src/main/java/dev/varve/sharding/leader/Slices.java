@@ -1,13 +1,13 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.KeyExpiry;
-import dev.varve.commands.Proposer;
-import dev.varve.commands.StateReader;
-import dev.varve.commands.SystemRows;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.KeyExpiry;
+import dev.varve.sequencer.Proposer;
+import dev.varve.sequencer.StateReader;
+import dev.varve.sequencer.SystemRows;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.LockSet;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.storage.CollectionChanges;

@@ -1,10 +1,10 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.ExpiryTime;
-import dev.varve.commands.copy.PageBuilder;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake.Position;
-import dev.varve.commands.shards.MergePlan;
+import dev.varve.sequencer.ExpiryTime;
+import dev.varve.sequencer.copy.PageBuilder;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake.Position;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sharding.protocol.PageReply;
 import dev.varve.sharding.protocol.PageRequest;
 import dev.varve.sharding.protocol.ShardView;

@@ -1,16 +1,16 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.Progress;
-import dev.varve.commands.Proposer;
-import dev.varve.commands.Role;
-import dev.varve.commands.Run;
-import dev.varve.commands.ShardSteps;
-import dev.varve.commands.WaitObserver;
-import dev.varve.commands.WriteSequencer;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.Progress;
+import dev.varve.sequencer.Proposer;
+import dev.varve.sequencer.Role;
+import dev.varve.sequencer.Run;
+import dev.varve.sequencer.ShardSteps;
+import dev.varve.sequencer.WaitObserver;
+import dev.varve.sequencer.WriteSequencer;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.protocol.LockMemory;
 import dev.varve.sharding.protocol.LockSet;
 import dev.varve.sharding.protocol.Setback;

@@ -1,14 +1,14 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.Outcome;
-import dev.varve.commands.PendingCommand;
-import dev.varve.commands.Role;
-import dev.varve.commands.Sender;
-import dev.varve.commands.ShardSteps;
-import dev.varve.commands.SystemRows;
-import dev.varve.commands.Write;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Trim;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.PendingCommand;
+import dev.varve.sequencer.Role;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.ShardSteps;
+import dev.varve.sequencer.SystemRows;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Trim;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.SplitMark;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.AttemptId;
+import dev.varve.sequencer.shards.AttemptId;
 
 /**
  * A scan with its sender. It may hold no lock, so its shard checks for each page that the sender has the shard's users.

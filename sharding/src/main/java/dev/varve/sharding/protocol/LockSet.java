@@ -1,11 +1,11 @@
 package dev.varve.sharding.protocol;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.protocol.ShardReply.Locked;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;

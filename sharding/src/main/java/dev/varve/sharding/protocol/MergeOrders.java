@@ -1,6 +1,6 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.MergePlan;
+import dev.varve.sequencer.shards.MergePlan;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 

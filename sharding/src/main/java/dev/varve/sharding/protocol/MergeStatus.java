@@ -2,8 +2,8 @@ package dev.varve.sharding.protocol;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.shards.RowReader;
-import dev.varve.commands.shards.RowWriter;
+import dev.varve.sequencer.shards.RowReader;
+import dev.varve.sequencer.shards.RowWriter;
 import java.nio.ByteBuffer;
 
 /**

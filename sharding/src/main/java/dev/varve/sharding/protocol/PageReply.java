@@ -1,9 +1,9 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.RowReader;
-import dev.varve.commands.shards.RowWriter;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.RowReader;
+import dev.varve.sequencer.shards.RowWriter;
+import dev.varve.sequencer.shards.Slice;
 import java.nio.ByteBuffer;
 
 /** The answer to a {@link PageRequest}: {@code docs/formats/raft-messages.md}. Immutable. */

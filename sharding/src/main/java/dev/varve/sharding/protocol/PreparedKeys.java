@@ -1,10 +1,10 @@
 package dev.varve.sharding.protocol;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;

@@ -1,7 +1,7 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.protocol.TwoRounds.Mark;
 import dev.varve.sharding.protocol.TwoRounds.Shown;
 import dev.varve.sharding.protocol.TwoRounds.Wanted;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.protocol.LockSet.Piece;
 import dev.varve.sharding.protocol.ShardReply.Entries;
 import dev.varve.sharding.protocol.ShardReply.Item;

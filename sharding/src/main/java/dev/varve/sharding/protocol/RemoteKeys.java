@@ -1,7 +1,7 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.operations.UnchangedSince;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.operations.UnchangedSince;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.protocol.ShardReply.Entries;
 import dev.varve.sharding.protocol.ShardReply.Locked;
 import dev.varve.storage.KeyRange;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.ShardReply.Locked;
 import java.util.HashMap;
 import java.util.Map;

@@ -1,13 +1,13 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.operations.UnchangedSince;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.operations.UnchangedSince;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import java.nio.ByteBuffer;

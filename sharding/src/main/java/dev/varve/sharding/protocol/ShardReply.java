@@ -1,7 +1,7 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import java.util.BitSet;

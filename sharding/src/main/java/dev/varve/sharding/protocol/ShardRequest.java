@@ -1,11 +1,11 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.operations.UnchangedSince;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.operations.UnchangedSince;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;

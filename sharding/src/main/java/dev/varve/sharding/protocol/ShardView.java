@@ -1,9 +1,9 @@
 package dev.varve.sharding.protocol;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.PreparedRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.PreparedRow;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;

@@ -1,10 +1,10 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.DecisionRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.DecisionRow;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;

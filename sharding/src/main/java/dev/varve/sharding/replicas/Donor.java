@@ -1,7 +1,7 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StagedStore;

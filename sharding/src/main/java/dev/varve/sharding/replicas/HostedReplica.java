@@ -1,11 +1,6 @@
 package dev.varve.sharding.replicas;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Command;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.levels.LevelRequests;
 import dev.varve.replication.members.PeerStatusTable;
@@ -14,6 +9,11 @@ import dev.varve.replication.node.ReplicaLoop;
 import dev.varve.replication.node.ReplicatedStore;
 import dev.varve.replication.node.RootReplica;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.leader.ShardLeader;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

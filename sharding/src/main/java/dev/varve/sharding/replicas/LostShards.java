@@ -1,10 +1,10 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Trim;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.RootReplica;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Trim;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.StagedStore;

@@ -1,6 +1,5 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
@@ -8,6 +7,7 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transfer.ByteRate;
 import dev.varve.replication.transport.Timers;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.leader.SourcePages;
 import dev.varve.sharding.protocol.MergeHost;
 import dev.varve.sharding.protocol.PageReply;

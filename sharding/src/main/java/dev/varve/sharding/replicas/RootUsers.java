@@ -1,7 +1,7 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.users.Users;
 import dev.varve.replication.group.AppliedQuestions;
+import dev.varve.sequencer.users.Users;
 
 /** The users in this node's replica of the root, as its shards see them. They never go back. Thread-safe. */
 public interface RootUsers extends AppliedQuestions.Applied {

@@ -1,8 +1,8 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.users.Users;
 import dev.varve.replication.node.RootReplica;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.users.Users;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import java.util.concurrent.TimeUnit;

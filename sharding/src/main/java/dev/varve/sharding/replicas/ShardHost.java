@@ -1,7 +1,6 @@
 package dev.varve.sharding.replicas;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.HostedGroups;
@@ -13,6 +12,7 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.users.Users;
 import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;

@@ -1,10 +1,10 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.WriteSequencer;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.node.HostedGroups;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.WriteSequencer;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.ThreadShare;
 import dev.varve.sharding.leader.LockBudgets;
 import dev.varve.sharding.leader.ShardLeader;
 import dev.varve.sharding.protocol.ShardCalls;

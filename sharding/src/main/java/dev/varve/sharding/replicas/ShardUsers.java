@@ -1,15 +1,15 @@
 package dev.varve.sharding.replicas;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Sender;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Sender;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;

@@ -1,12 +1,12 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicatedStore;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameCursor;

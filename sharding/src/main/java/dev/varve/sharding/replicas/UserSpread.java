@@ -1,11 +1,11 @@
 package dev.varve.sharding.replicas;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sequencer.sharing.Tenant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

@@ -2,11 +2,11 @@ package dev.varve.sharding.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.admin.Recovery.Question;
 import dev.varve.sharding.replicas.Decision;
 import dev.varve.sharding.replicas.LostShards;

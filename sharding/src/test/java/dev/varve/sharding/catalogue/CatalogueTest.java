@@ -3,11 +3,11 @@ package dev.varve.sharding.catalogue;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.GoneShards;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergePlan;
-import dev.varve.commands.shards.RestoredRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.GoneShards;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.MergePlan;
+import dev.varve.sequencer.shards.RestoredRow;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;

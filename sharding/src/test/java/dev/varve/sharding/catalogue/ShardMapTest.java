@@ -3,8 +3,8 @@ package dev.varve.sharding.catalogue;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.storage.KeyRange;
 import dev.varve.testkit.Seeds;
 import java.util.ArrayList;

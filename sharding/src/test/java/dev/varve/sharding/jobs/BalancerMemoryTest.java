@@ -6,9 +6,9 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Plan;

@@ -2,7 +2,7 @@ package dev.varve.sharding.jobs;
 
 import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.engine.StagedStore;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StagedDirectories;

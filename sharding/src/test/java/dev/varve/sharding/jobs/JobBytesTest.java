@@ -3,12 +3,12 @@ package dev.varve.sharding.jobs;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sharding.balance.LoadReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.jobs.Request.Wish;

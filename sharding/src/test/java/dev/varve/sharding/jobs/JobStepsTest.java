@@ -9,7 +9,7 @@ import static dev.varve.sharding.jobs.Scene.child;
 import static dev.varve.sharding.jobs.Scene.orders;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;

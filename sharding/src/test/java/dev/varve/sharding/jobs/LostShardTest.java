@@ -1,19 +1,19 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sequencer.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.Slice;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.replicas.ShardHost;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.format.ClusterLevel;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sequencer.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
@@ -8,17 +8,17 @@ import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.users.SettingChange;
-import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.users.SettingChange;
+import dev.varve.sequencer.users.User;
+import dev.varve.sequencer.users.UserOutcome;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;

@@ -9,11 +9,11 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.MergePlan;
-import dev.varve.commands.shards.RestoredRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.MergePlan;
+import dev.varve.sequencer.shards.RestoredRow;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.ShardMap;

@@ -7,8 +7,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.LoadReport;

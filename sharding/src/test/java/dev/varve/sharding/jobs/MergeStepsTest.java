@@ -9,10 +9,10 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Merge;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Places;

@@ -6,8 +6,8 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.failures.FailureReason;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.failures.FailureReason;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;

@@ -1,20 +1,20 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sequencer.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Write;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.Slice;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;

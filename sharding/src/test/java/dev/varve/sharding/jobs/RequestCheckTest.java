@@ -8,8 +8,8 @@ import static dev.varve.sharding.jobs.Scene.child;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;

@@ -2,10 +2,10 @@ package dev.varve.sharding.jobs;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.replicas.ReplicaReport;
 import java.util.HashMap;

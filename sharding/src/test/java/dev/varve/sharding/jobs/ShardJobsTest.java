@@ -1,19 +1,19 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sequencer.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
-import dev.varve.commands.users.Right;
-import dev.varve.commands.users.Secret;
-import dev.varve.commands.users.SettingChange;
-import dev.varve.commands.users.User;
-import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.users.Right;
+import dev.varve.sequencer.users.Secret;
+import dev.varve.sequencer.users.SettingChange;
+import dev.varve.sequencer.users.User;
+import dev.varve.sequencer.users.UserOutcome;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sequencer.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static org.assertj.core.api.Assertions.assertThat;

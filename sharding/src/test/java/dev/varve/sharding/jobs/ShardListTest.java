@@ -5,8 +5,8 @@ import static dev.varve.sharding.jobs.Scene.THREE;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;

@@ -1,6 +1,6 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sequencer.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.FIRST;
 import static dev.varve.sharding.jobs.Scene.THREE;
 import static dev.varve.sharding.jobs.Scene.bytes;
@@ -8,14 +8,14 @@ import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Sender;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.users.User;
 import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.users.User;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;

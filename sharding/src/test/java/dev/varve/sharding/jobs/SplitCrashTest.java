@@ -1,6 +1,6 @@
 package dev.varve.sharding.jobs;
 
-import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sequencer.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
@@ -8,11 +8,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.RequestId;
-import dev.varve.commands.Write;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.RequestId;
+import dev.varve.sequencer.Write;
 import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.format.FileKind;

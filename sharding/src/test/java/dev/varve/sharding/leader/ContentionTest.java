@@ -4,12 +4,12 @@ import static dev.varve.sharding.leader.SimulatedShards.bytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Commands;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.Commands;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.protocol.LockMemory;
 import dev.varve.sharding.protocol.ReadLocks;
 import java.util.ArrayList;

@@ -2,12 +2,12 @@ package dev.varve.sharding.leader;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.ClientSlot;
-import dev.varve.commands.RequestRecord;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Merge;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.ClientSlot;
+import dev.varve.sequencer.RequestRecord;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Merge;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.leader.SimulatedGroup.LogEntry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;

@@ -2,8 +2,8 @@ package dev.varve.sharding.leader;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;

@@ -1,9 +1,9 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.copy.PageBuilder;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake.Position;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.copy.PageBuilder;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake.Position;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.leader.SimulatedMerges.MergeBug;
 import dev.varve.sharding.protocol.MergeHost;
 import dev.varve.sharding.protocol.PageReply;

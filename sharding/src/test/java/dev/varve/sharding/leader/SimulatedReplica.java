@@ -1,15 +1,15 @@
 package dev.varve.sharding.leader;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Proposer;
-import dev.varve.commands.SequencerLimits;
-import dev.varve.commands.SequencerMemory;
-import dev.varve.commands.SystemRows;
-import dev.varve.commands.WriteSequencer;
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Proposer;
+import dev.varve.sequencer.SequencerLimits;
+import dev.varve.sequencer.SequencerMemory;
+import dev.varve.sequencer.SystemRows;
+import dev.varve.sequencer.WriteSequencer;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.sharing.ThreadShare;
 import dev.varve.sharding.leader.SimulatedGroup.LogEntry;
 import dev.varve.sharding.leader.SimulatedShards.Bug;
 import dev.varve.storage.Durability;

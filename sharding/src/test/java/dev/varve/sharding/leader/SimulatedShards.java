@@ -2,12 +2,12 @@ package dev.varve.sharding.leader;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.SequencerMemory;
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.SequencerMemory;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
 import dev.varve.sharding.protocol.MergeHost;
 import dev.varve.sharding.protocol.ShardCalls;
 import dev.varve.sharding.protocol.ShardReply;

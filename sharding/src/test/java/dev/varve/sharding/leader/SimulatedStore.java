@@ -2,17 +2,17 @@ package dev.varve.sharding.leader;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.ExpiryTime;
-import dev.varve.commands.ListCursor;
-import dev.varve.commands.Sender;
-import dev.varve.commands.StateReader;
-import dev.varve.commands.collections.Thresholds;
-import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.Slice;
-import dev.varve.commands.users.Right;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.ExpiryTime;
+import dev.varve.sequencer.ListCursor;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.StateReader;
+import dev.varve.sequencer.collections.Thresholds;
+import dev.varve.sequencer.operations.ValueLimits;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.Slice;
+import dev.varve.sequencer.users.Right;
 import dev.varve.sharding.leader.SimulatedShards.Bug;
 import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.sharding.protocol.RecentWrites;

@@ -3,11 +3,11 @@ package dev.varve.sharding.leader;
 import static dev.varve.sharding.leader.SimulatedShards.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.ExpiryTime;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Intake.Position;
-import dev.varve.commands.shards.MergePlan;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.ExpiryTime;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Intake.Position;
+import dev.varve.sequencer.shards.MergePlan;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.PageReply;
 import dev.varve.sharding.protocol.PageReply.Page;
 import dev.varve.sharding.protocol.PageRequest;

@@ -3,9 +3,9 @@ package dev.varve.sharding.leader;
 import static dev.varve.sharding.leader.SimulatedShards.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.SequencerStats;
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.PreparedRow;
+import dev.varve.sequencer.SequencerStats;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.PreparedRow;
 import dev.varve.sharding.leader.SimulatedMerges.MergeBug;
 import dev.varve.sharding.leader.SimulatedShards.Bug;
 import dev.varve.testkit.Seeds;

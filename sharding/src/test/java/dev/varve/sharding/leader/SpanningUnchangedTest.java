@@ -3,11 +3,11 @@ package dev.varve.sharding.leader;
 import static dev.varve.sharding.leader.SimulatedShards.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Answer;
-import dev.varve.commands.Condition.Unchanged;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
+import dev.varve.sequencer.Answer;
+import dev.varve.sequencer.Condition.Unchanged;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
 import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.storage.KeyRange;
 import dev.varve.testkit.Seeds;

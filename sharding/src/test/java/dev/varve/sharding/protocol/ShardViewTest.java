@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.shards.AttemptId;
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.PreparedRow;
-import dev.varve.commands.shards.Slice;
+import dev.varve.sequencer.shards.AttemptId;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.PreparedRow;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;

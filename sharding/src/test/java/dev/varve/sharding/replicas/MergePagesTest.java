@@ -2,9 +2,9 @@ package dev.varve.sharding.replicas;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.Slice;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.Slice;
 import dev.varve.sharding.protocol.PageReply.Needs;
 import dev.varve.sharding.protocol.PageReply.Page;
 import dev.varve.storage.format.FrameEncoder;

@@ -1,9 +1,9 @@
 package dev.varve.shardserver.feeds;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;

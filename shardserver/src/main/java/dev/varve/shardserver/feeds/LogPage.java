@@ -1,8 +1,8 @@
 package dev.varve.shardserver.feeds;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.Interest;
 import dev.varve.storage.KeyRange;

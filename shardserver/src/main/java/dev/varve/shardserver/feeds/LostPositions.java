@@ -1,11 +1,11 @@
 package dev.varve.shardserver.feeds;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.RangeLogs;

@@ -1,6 +1,5 @@
 package dev.varve.shardserver.feeds;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -9,6 +8,7 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.PastString;
 import dev.varve.service.feeds.RangeLogs;

@@ -1,8 +1,8 @@
 package dev.varve.shardserver.feeds;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.Merge;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.Merge;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.LogFeed;

@@ -1,14 +1,14 @@
 package dev.varve.shardserver.feeds;
 
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;

@@ -1,9 +1,6 @@
 package dev.varve.shardserver.feeds;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.Consistency;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -12,6 +9,9 @@ import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.RangeLogs.Confirmed;
 import dev.varve.service.feeds.Refusal;

@@ -1,6 +1,6 @@
 package dev.varve.shardserver.feeds;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.LogFeed;

@@ -1,7 +1,7 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.collections.Head;
-import dev.varve.commands.operations.Operation;
+import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.sharding.protocol.LockMemory;
 import dev.varve.sharding.protocol.RemoteKeys;
 import dev.varve.sharding.protocol.TwoRounds;

@@ -1,11 +1,11 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.collections.Buckets;
-import dev.varve.commands.collections.CountRequest;
-import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.collections.Buckets;
+import dev.varve.sequencer.collections.CountRequest;
+import dev.varve.sequencer.collections.ReadCosts;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.SpanningKeys;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.shardserver.reads.ShardSnapshot.Local;

@@ -1,12 +1,12 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.operations.CollectionTypes;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.Caller;
 import dev.varve.service.ItemsQuery;
 import dev.varve.service.ItemsRead;

@@ -1,8 +1,8 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.Caller;
 import dev.varve.service.OperationsRead;
 import dev.varve.service.ReadRequest;

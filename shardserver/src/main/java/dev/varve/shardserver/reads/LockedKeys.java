@@ -2,8 +2,8 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.RangeSet;
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.RangeSet;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.protocol.RemoteKeys;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.storage.KeyRange;

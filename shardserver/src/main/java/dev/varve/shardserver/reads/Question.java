@@ -1,7 +1,7 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sequencer.shards.Descriptor;
 
 /** What a read asks of one replica of one shard: {@code docs/formats/shard-reads.md}. */
 sealed interface Question permits KeyQuestion, ShardQuestion {

@@ -2,17 +2,17 @@ package dev.varve.shardserver.reads;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.Sender;
-import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.WrongShard;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.shards.WrongShard;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;

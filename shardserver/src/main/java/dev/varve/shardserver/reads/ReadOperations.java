@@ -1,8 +1,8 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.NumberedRead;
-import dev.varve.commands.operations.Operation;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.NumberedRead;
+import dev.varve.sequencer.operations.Operation;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;

@@ -2,14 +2,14 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.node.NodeHost;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Leases;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.AccessControl;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;

@@ -2,16 +2,16 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.RangeSet;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.RangeSet;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;

@@ -1,10 +1,10 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ItemsReader;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;

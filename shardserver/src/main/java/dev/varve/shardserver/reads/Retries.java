@@ -1,8 +1,8 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Deadline;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 

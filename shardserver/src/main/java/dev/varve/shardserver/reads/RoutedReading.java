@@ -2,11 +2,11 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.quotas.QuotaMeters;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.quotas.QuotaMeters;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadRequest;

@@ -1,11 +1,11 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Sender;
-import dev.varve.commands.Write;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.ForwardingTurns;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Sender;
+import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.Homes;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.ShardMap;

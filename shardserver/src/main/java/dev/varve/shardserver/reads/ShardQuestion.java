@@ -1,13 +1,13 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.Condition.Unchanged;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.rpc.Empty;
+import dev.varve.sequencer.Condition.Unchanged;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.counts.KeyCount;
 import dev.varve.service.counts.KeySpread;

@@ -1,8 +1,8 @@
 package dev.varve.shardserver.reads;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.rpc.Leases;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.ReadPool;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;

@@ -2,7 +2,7 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;

@@ -1,14 +1,14 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.Command;
-import dev.varve.commands.Condition.Unchanged;
-import dev.varve.commands.Outcome;
-import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.users.User;
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.node.Replica;
+import dev.varve.sequencer.Command;
+import dev.varve.sequencer.Condition.Unchanged;
+import dev.varve.sequencer.Outcome;
+import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.users.User;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.CountsReader;

@@ -1,6 +1,6 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.shards.Descriptor;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.Caller;
 import dev.varve.service.KeysReader;
 import dev.varve.service.ReadTerms;

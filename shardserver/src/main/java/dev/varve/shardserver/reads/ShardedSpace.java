@@ -1,8 +1,8 @@
 package dev.varve.shardserver.reads;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.SpaceUsage;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;

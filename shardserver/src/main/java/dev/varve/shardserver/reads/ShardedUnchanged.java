@@ -2,7 +2,7 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.Condition.Unchanged;
+import dev.varve.sequencer.Condition.Unchanged;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;

@@ -2,12 +2,12 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.varve.commands.Consistency;
-import dev.varve.commands.RangeSet;
-import dev.varve.commands.operations.Operation;
-import dev.varve.commands.operations.ScanLimit;
-import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.users.ReadableRanges;
+import dev.varve.sequencer.Consistency;
+import dev.varve.sequencer.RangeSet;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.ScanLimit;
+import dev.varve.sequencer.shards.Descriptor;
+import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ReadRequest;

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.ThreadMXBean;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadPool;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.Interest;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;

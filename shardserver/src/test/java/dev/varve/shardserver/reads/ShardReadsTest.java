@@ -2,11 +2,11 @@ package dev.varve.shardserver.reads;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
-import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.StandaloneStore;
+import dev.varve.sequencer.sharing.FairBudget;
+import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.sequencer.sharing.ThreadShare;
 import dev.varve.service.ReadPool;
 import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.Store;

@@ -2,9 +2,9 @@ package dev.varve.systemtests.steps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.shards.DecisionRow;
-import dev.varve.commands.shards.Intake;
-import dev.varve.commands.shards.PreparedRow;
+import dev.varve.sequencer.shards.DecisionRow;
+import dev.varve.sequencer.shards.Intake;
+import dev.varve.sequencer.shards.PreparedRow;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;

@@ -6,12 +6,12 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Keys;
-import dev.varve.commands.functions.Libraries;
-import dev.varve.commands.functions.Library;
-import dev.varve.commands.operations.NodeLimits;
-import dev.varve.commands.operations.ValueLimits;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
+import dev.varve.sequencer.functions.Libraries;
+import dev.varve.sequencer.functions.Library;
+import dev.varve.sequencer.operations.NodeLimits;
+import dev.varve.sequencer.operations.ValueLimits;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Meter;

@@ -6,8 +6,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Keys;
-import dev.varve.commands.operations.Database;
 import dev.varve.protocol.Finding;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.follow.TiedMembers;
 import dev.varve.transfer.importer.Item;

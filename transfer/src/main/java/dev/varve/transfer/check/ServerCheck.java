@@ -5,9 +5,9 @@ import static dev.varve.protocol.Finding.Severity.NOTE;
 import static dev.varve.protocol.Finding.Severity.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.commands.operations.Database;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.storage.io.ByteSizes;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.CommandSupport.Gap;

@@ -1,11 +1,11 @@
 package dev.varve.transfer.dump;
 
 import dev.varve.client.CollectionPart;
-import dev.varve.commands.operations.Database;
-import dev.varve.commands.operations.Numbers;
 import dev.varve.protocol.ParameterText;
 import dev.varve.redis.Glob;
 import dev.varve.redis.rdb.RdbFile;
+import dev.varve.sequencer.operations.Database;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.files.StoredFile;

@@ -1,8 +1,8 @@
 package dev.varve.transfer.follow;
 
 import dev.varve.client.Entry;
-import dev.varve.commands.collections.HashRows.Deadline;
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.collections.HashRows.Deadline;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.importer.Deadlines;

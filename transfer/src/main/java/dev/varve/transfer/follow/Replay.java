@@ -3,7 +3,7 @@ package dev.varve.transfer.follow;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.Entry;
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.dump.RdbSource;

@@ -2,7 +2,6 @@ package dev.varve.transfer.follow;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.RedisCommand;
@@ -11,6 +10,7 @@ import dev.varve.redis.rdb.Payload;
 import dev.varve.redis.rdb.RdbException;
 import dev.varve.redis.rdb.RdbInput;
 import dev.varve.redis.rdb.ValueReader;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.transfer.TransferException;
 import java.time.InstantSource;
 import java.util.ArrayList;

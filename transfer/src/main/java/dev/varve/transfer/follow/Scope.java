@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.Keys;
 import dev.varve.client.RangeQuery;
-import dev.varve.commands.operations.Database;
 import dev.varve.protocol.RequestTarget;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.dump.RdbSource;

@@ -9,7 +9,7 @@ import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
-import dev.varve.commands.operations.Numbers;
+import dev.varve.sequencer.operations.Numbers;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.TransferException;

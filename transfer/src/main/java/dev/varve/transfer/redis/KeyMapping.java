@@ -2,7 +2,7 @@ package dev.varve.transfer.redis;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.commands.operations.Database;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.transfer.Prefix;
 import org.jspecify.annotations.Nullable;
 

@@ -3,7 +3,7 @@ package dev.varve.transfer.redis;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.Keys;
-import dev.varve.commands.operations.Database;
+import dev.varve.sequencer.operations.Database;
 import java.util.Arrays;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;

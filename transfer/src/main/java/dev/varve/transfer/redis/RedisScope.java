@@ -3,8 +3,8 @@ package dev.varve.transfer.redis;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.RangeQuery;
-import dev.varve.commands.operations.Database;
 import dev.varve.redis.Glob;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.transfer.Prefix;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.CollectionPart;
-import dev.varve.commands.operations.Database;
 import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
 import dev.varve.redis.StringItem;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;

@@ -1,7 +1,7 @@
 package dev.varve.transfer.redis;
 
 import dev.varve.client.Keys;
-import dev.varve.commands.operations.Database;
+import dev.varve.sequencer.operations.Database;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.redis.RedisConnection.Refusal;

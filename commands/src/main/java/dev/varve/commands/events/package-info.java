@@ -1,5 +1,0 @@
-/** The keyspace events of Redis, and the setting that says which of them a write lists. */
-@NullMarked
-package dev.varve.commands.events;
-
-import org.jspecify.annotations.NullMarked;

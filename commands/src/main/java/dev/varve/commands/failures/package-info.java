@@ -1,5 +1,0 @@
-/** Tells programs why a request has failed, so that none has to read the message. */
-@NullMarked
-package dev.varve.commands.failures;
-
-import org.jspecify.annotations.NullMarked;

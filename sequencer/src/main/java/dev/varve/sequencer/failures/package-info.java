@@ -1,0 +1,5 @@
+/** Tells programs why a request has failed, so that none has to read the message. */
+@NullMarked
+package dev.varve.sequencer.failures;
+
+import org.jspecify.annotations.NullMarked;
