@@ -18,24 +18,31 @@
   </licenses>
 
   <modules>
-    <module>storage</module>
-    <module>protocol</module>
-    <module>commands</module>
-    <module>lua</module>
-    <module>redis</module>
-    <module>embedded</module>
-    <module>backup</module>
-    <module>replication</module>
-    <module>sharding</module>
-    <module>service</module>
-    <module>console</module>
-    <module>server</module>
-    <module>client</module>
-    <module>transfer</module>
-    <module>cli</module>
-    <module>testkit</module>
-    <module>system-tests</module>
-    <module>examples</module>
+    <module>core/storage</module>
+    <module>core/sequencer</module>
+    <module>core/replication</module>
+    <module>core/service</module>
+    <module>core/http</module>
+    <module>features/redis/lua</module>
+    <module>features/redis/commands</module>
+    <module>features/redis/server</module>
+    <module>features/redis/tests</module>
+    <module>features/shards/sharding</module>
+    <module>features/shards/server</module>
+    <module>features/shards/tests</module>
+    <module>features/backup/library</module>
+    <module>features/backup/server</module>
+    <module>features/insight</module>
+    <module>features/quotas</module>
+    <module>libraries/protocol</module>
+    <module>libraries/client</module>
+    <module>libraries/embedded</module>
+    <module>libraries/examples</module>
+    <module>program/server</module>
+    <module>program/cli</module>
+    <module>program/transfer</module>
+    <module>tests/testkit</module>
+    <module>tests/system</module>
   </modules>
 
   <properties>
@@ -52,11 +59,16 @@
          without the checks never pass for checked ones. -->
     <varve.build.directory>target</varve.build.directory>
     <!-- Some libraries still use Unsafe, which is not worth a warning in tests. -->
-    <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${varve.test.compiler}</varve.test.jvm>
+    <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${varve.test.compiler} ${varve.test.leaks}</varve.test.jvm>
     <!-- Most tests end before optimized code pays off: without it they take two thirds of the processor time. Modules
          whose tests look for races leave this empty, since the optimizing compiler shows more of them. The
          two sizes prevent full collections, whose pauses make the leaders of a cluster in one process step down. -->
     <varve.test.compiler>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:ReservedCodeCacheSize=240m -XX:MetaspaceSize=128m</varve.test.compiler>
+    <!-- Modules whose tests run whole servers take the second value: every buffer that is lost is then counted. -->
+    <varve.test.leaks></varve.test.leaks>
+    <varve.test.leaks.counted>-Dio.netty.leakDetection.level=paranoid -Dio.netty.customResourceLeakDetector=dev.varve.server.OpenBuffers</varve.test.leaks.counted>
+    <!-- "-exports" in a module that only ours use, and whose methods name types that are not exported to all. -->
+    <varve.lint.exports>exports</varve.lint.exports>
     <!-- An ordinary build leaves out the tests with the tag "proof", and runs few seeds. See the profile "proofs". -->
     <excludedGroups>proof</excludedGroups>
     <varve.proofs>false</varve.proofs>
@@ -164,7 +176,32 @@
       </dependency>
       <dependency>
         <groupId>dev.varve</groupId>
-        <artifactId>varve-console</artifactId>
+        <artifactId>varve-http</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-quotas</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-backup-server</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-shard-server</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-insight</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-redis-server</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -696,7 +733,7 @@
                 <compilerArgs combine.children="append">
                   <arg>-Werror</arg>
                   <!-- Off: warnings about dependencies (automatic modules, class paths) and processors. -->
-                  <arg>-Xlint:all,-missing-explicit-ctor,-path,-processing,-requires-automatic,-requires-transitive-automatic</arg>
+                  <arg>-Xlint:all,-missing-explicit-ctor,-path,-processing,-requires-automatic,-requires-transitive-automatic,${varve.lint.exports}</arg>
                 </compilerArgs>
               </configuration>
             </plugin>

@@ -4,9 +4,9 @@ const js = require('@eslint/js');
 const stylistic = require('@stylistic/eslint-plugin');
 const globals = require('globals');
 
-const CONSOLE = 'console/src/**/*.js';
+const CONSOLE = 'features/insight/src/**/*.js';
 const SITE = 'packaging/site/*.js';
-const CONSOLE_TESTS = 'system-tests/console/**/*.js';
+const CONSOLE_TESTS = 'tests/system/console/**/*.js';
 
 module.exports = [
   js.configs.recommended,

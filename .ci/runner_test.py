@@ -114,9 +114,31 @@ class ChoiceTest(unittest.TestCase):
                 suites.parse(f"[s]\nminutes = 1\n{key} = a.GoneTest", CLASSES)
 
     def test_a_mistake_names_its_suite(self):
-        for text in ["minutes = 1\nwen = always", "minutes = soon", "when = hunt"]:
+        for text in ["minutes = 1\nwen = always", "minutes = soon", "when = hunt", "minutes = 1\nshards.minutes = 1"]:
             with self.assertRaisesRegex(ValueError, "the suite s "):
                 suites.parse(f"[s]\n{text}", CLASSES)
+
+    def test_each_shape_and_part_is_a_suite_with_its_own_keys_over_those_of_its_section(self):
+        found = suites.parse("""
+            [s]
+            minutes = 1
+            proofs = a.OneTest
+            options = -Dx
+            shapes = cluster shards
+            cluster.minutes = 2
+            cluster.proofs = a.TwoTest
+            shards.minutes = 3
+            shards.when = hunt
+            shards.options = -Dy
+            shards.parts = 2
+            """, CLASSES)
+        self.assertEqual([(each.name, each.minutes, each.when, each.options, *each.tests) for each in found.values()], [
+            ("s", 1, "chosen", "-Dx", "a.OneTest"),
+            ("s-on-cluster", 2, "chosen", "-Dx", "a.TwoTest"),
+            ("s-on-shards-1", 3, "hunt", "-Dx -Dvarve.shards=true -Dy -Dvarve.part=1/2", "a.OneTest"),
+            ("s-on-shards-2", 3, "hunt", "-Dx -Dvarve.shards=true -Dy -Dvarve.part=2/2", "a.OneTest")])
+        with self.assertRaisesRegex(ValueError, "no shape zones"):
+            suites.parse("[s]\nminutes = 1\nshapes = zones", CLASSES)
 
     def test_changed_suites_come_first(self):
         self.assertEqual(chosen("a/X.java", "s/format/Y.java"), {"build", "base", "inner", "rest"})
@@ -165,19 +187,23 @@ class ChoiceTest(unittest.TestCase):
 
 
 class InClone(unittest.TestCase):
-    """Runs in a new clone, in which the module `cli` needs `a`."""
+    """Runs in a new clone, in which the module `program/cli` needs `a`."""
 
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.enterContext(contextlib.chdir(self.root))
         self.enterContext(unittest.mock.patch.object(suites, "ROOT", self.root))
         self.output = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
-        for cached in [suites.with_dependencies, suites.tests_that_others_use]:
+        for cached in [suites.modules, suites.with_dependencies, suites.with_fixtures, suites.tests_that_others_use]:
             cached.cache_clear()
             self.addCleanup(cached.cache_clear)
         git.ask("init", "--quiet")
         self.write(".gitignore", "target/")
-        self.write("cli/pom.xml", "<artifactId>varve-a</artifactId>")
+        for module in ["a", "c", "m", "program/cli"]:
+            self.write("pom.xml", f"<module>{module}</module>\n")
+            self.write(f"{module}/pom.xml", f"<artifactId>varve-{module.rpartition('/')[2]}</artifactId>\n")
+        self.write("program/cli/pom.xml", "<artifactId>varve-a</artifactId>")
+        self.write("c/pom.xml", "<artifactId>varve-m</artifactId>\n<version/>\n<type>test-jar</type>")
         self.write("a/src/test/java/dev/varve/a/OneTest.java", "class OneTest extends BaseTest")
         self.commit(".ci/suites", "a/pom.xml", "c/pom.xml", "a/src/main/A.java")
 
@@ -220,7 +246,8 @@ class RecordsTest(InClone):
             "a/src/test/java/dev/varve/a/TwoTest.java": "everything",
             "a/src/main/A.java": "a script everything",
             "c/src/main/C.java": "c everything",
-            "cli/src/main/Main.java": "script everything",
+            "m/src/test/java/dev/varve/m/Fixture.java": "c everything",
+            "program/cli/src/main/Main.java": "script everything",
             "scripts/run": "script everything",
             "packaging/varve": "script everything",
             "pom.xml": "a c script everything",
@@ -426,7 +453,7 @@ class SuitesFileTest(unittest.TestCase):
         files = set(git.all_files())
         for suite in self.suites.values():
             read = {page for name in suite.classes() if suite.proofs and PROOF in source(name)
-                    for page in re.findall(r'"\.\./([\w./-]+)"', source(name))}
+                    for page in re.findall(r'Checkout\.file\("([\w./-]+)"', source(name))}
             for file in (read | set(suite.command.split() if suite.when != "needed" else [])) & files - {"varve"}:
                 self.assertTrue(suite.depends_on(file), f"the paths of {suite.name} lack {file}")
 

@@ -17,6 +17,9 @@ BUILD_FILES = ["pom.xml", ".mvn"]
 # Scripts and system tests start the program with the options of this launcher.
 LAUNCHER = "packaging/varve"
 
+# The shapes that a suite can list, with the options that each adds.
+SHAPES = {"cluster": "", "shards": "-Dvarve.shards=true"}
+
 
 @dataclasses.dataclass(eq=False)
 class Suite:
@@ -74,12 +77,13 @@ class Suite:
             return True
         if self.only_paths:
             return False
-        modules = set(self.tests.values())
-        if any(file.startswith(f"{module}/src/test/") for module in modules):
-            name = test_class(file)
-            return name is None or name.rpartition(".")[2] in tests_that_others_use(file.partition("/")[0])
-        inputs = BUILD_FILES + [LAUNCHER] * (not modules or "system-tests" in modules)
-        for module in set().union(*map(with_dependencies, modules or {"cli"})):
+        tested = set(self.tests.values())
+        for module in tested.union(*map(with_fixtures, tested)):
+            if file.startswith(f"{module}/src/test/"):
+                name = test_class(file)
+                return name is None or name.rpartition(".")[2] in tests_that_others_use(module)
+        inputs = BUILD_FILES + [LAUNCHER] * (not tested or "tests/system" in tested)
+        for module in set().union(*map(with_dependencies, tested or {"program/cli"})):
             inputs += [f"{module}/pom.xml", f"{module}/src/main"]
         return any(file == path or file.startswith(path + "/") for path in inputs)
 
@@ -96,14 +100,26 @@ def matches(file: str, path: str) -> bool:
 
 def test_class(file: str) -> str | None:
     """Returns the name of a test class without `dev.varve.`, or None for any other file."""
-    match = re.fullmatch(r"[^/]+/src/test/java/dev/varve/(.*(?:Test|FuzzTargets))\.java", file)
+    match = re.fullmatch(r".+/src/test/java/dev/varve/(.*(?:Test|FuzzTargets))\.java", file)
     return match[1].replace("/", ".") if match else None
+
+
+@functools.cache
+def modules() -> dict[str, str]:
+    """Returns the folder of each Maven module, by its artifact."""
+    folders = re.findall(r"<module>(.*)</module>", (ROOT / "pom.xml").read_text())
+    return {artifacts(folder)[0]: folder for folder in folders}
+
+
+def artifacts(module: str, suffix: str = "") -> list[str]:
+    """Returns our artifacts that the POM of a module names, if a pattern follows them. The first is its own."""
+    return re.findall(r"<artifactId>(varve(?!-parent)[\w-]*)<" + suffix, (ROOT / module / "pom.xml").read_text())
 
 
 def test_classes() -> dict[str, str]:
     """Returns the module of each test class."""
-    files = sorted(file.relative_to(ROOT) for file in ROOT.glob("*/src/test/java/**/*.java"))
-    return {name: file.parts[0] for file in files if (name := test_class(str(file)))}
+    return {name: module for module in modules().values()
+            for file in sorted(ROOT.glob(f"{module}/src/test/java/**/*.java")) if (name := test_class(str(file)))}
 
 
 @functools.cache
@@ -116,8 +132,34 @@ def tests_that_others_use(module: str) -> set[str]:
 @functools.cache
 def with_dependencies(module: str) -> frozenset[str]:
     """Returns a module and all that it or its tests need."""
-    direct = set(re.findall(r"<artifactId>varve-([\w-]+)<", (ROOT / module / "pom.xml").read_text()))
-    return frozenset({module}).union(*map(with_dependencies, direct - {module, "parent"}))
+    return frozenset({module}).union(*(with_dependencies(modules()[used]) for used in artifacts(module)[1:]))
+
+
+@functools.cache
+def with_fixtures(module: str) -> frozenset[str]:
+    """Returns the modules whose test sources the tests of a module use."""
+    return frozenset(modules()[used] for used in artifacts(module, r".*\n.*\n\s*<type>test-jar"))
+
+
+def shaped(name: str, section: dict[str, str]) -> dict[str, dict[str, str]]:
+    """Returns the keys of the suite of a section, and of one suite for each of its shapes and their parts."""
+    plain = {key: value for key, value in section.items() if key.partition(".")[0] not in ["shapes", *shapes(section)]}
+    found = {name: plain}
+    for shape in shapes(section):
+        own = {key.partition(".")[2]: value for key, value in section.items() if key.startswith(f"{shape}.")}
+        parts = int(own.pop("parts", "1"))
+        for part in range(1, parts + 1):
+            options = [plain.get("options", ""), "" if "command" in plain else SHAPES[shape], own.get("options", ""),
+                       f"-Dvarve.part={part}/{parts}" * (parts > 1)]
+            found[f"{name}-on-{shape}" + f"-{part}" * (parts > 1)] = (
+                plain | {"minutes": ""} | own | {"options": " ".join(filter(None, options))})
+    return found
+
+
+def shapes(section: dict[str, str]) -> list[str]:
+    if unknown := set(listed := section.get("shapes", "").split()) - set(SHAPES):
+        raise ValueError(f"there is no shape {min(unknown)}. The shapes are {', '.join(SHAPES)}")
+    return listed
 
 
 def parse(text: str, classes: dict[str, str]) -> Suites:
@@ -125,8 +167,8 @@ def parse(text: str, classes: dict[str, str]) -> Suites:
     parser = configparser.ConfigParser(interpolation=None)
     parser.read_string(text)
     suites = {}
-    for name in parser.sections():
-        fields = {key.replace("-", "_"): value.replace("\n", " ") for key, value in parser[name].items()}
+    for name, keys in [each for name in parser.sections() for each in shaped(name, dict(parser[name])).items()]:
+        fields = {key.replace("-", "_"): value.replace("\n", " ") for key, value in keys.items()}
         try:
             suites[name] = Suite(name, float(fields.pop("minutes", "")), tests={}, **fields)
         except (TypeError, ValueError) as e:

@@ -34,7 +34,8 @@ def command(batch: list[Suite]) -> list[str]:
 def reports(since: float) -> list[Report]:
     """Returns the reports in the order of their times. Only their starts are read: the rest may be invalid XML."""
     found = []
-    for file in suites.ROOT.glob("*/target/surefire-reports/TEST-*.xml"):
+    for file in [file for module in suites.modules().values()
+                 for file in suites.ROOT.glob(f"{module}/target/surefire-reports/TEST-*.xml")]:
         if (written := file.stat().st_mtime) >= since:
             start = re.search(r"<testsuite [^>]*", file.read_text(errors="replace"))
             counts = {name: int(count) for name, count in re.findall(r' (\w+)="(\d+)"', start[0] if start else "")}

@@ -4,7 +4,8 @@
 is_built() {
     local quick=$1/bench/target/quick jar jars
     [[ -e $quick/built && -r $quick/classpath ]] || return 1
-    [[ -z $(find "$1"/pom.xml "$1"/*/pom.xml "$1"/*/src/main -cnewer "$quick/built" -print -quit) ]] || return 1
+    [[ -z $(find "$1"/{pom.xml,bench,core,features,libraries,program} -name target -prune -o \
+        \( -name pom.xml -o -path '*/src/main*' \) -cnewer "$quick/built" -print -quit) ]] || return 1
     IFS=: read -r -a jars <<<"$(<"$quick/classpath")"
     for jar in "${jars[@]}"; do
         [[ -e $jar ]] || return 1

@@ -11,7 +11,7 @@ import time
 
 import redis
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "system-tests/redis-clients"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "tests/system/redis-clients"))
 
 from common import VARVE, Node, free_ports, until  # noqa: E402, F401
 from shards import Shards  # noqa: E402, F401

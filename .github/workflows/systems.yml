@@ -67,4 +67,4 @@ jobs:
         with: {distribution: temurin, java-version: 25, cache: maven}
       - *maven
       - name: Test
-        run: CI=false mvn verify --batch-mode --no-transfer-progress -pl embedded,client -am
+        run: CI=false mvn verify --batch-mode --no-transfer-progress -pl libraries/embedded,libraries/client -am

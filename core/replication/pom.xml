@@ -6,6 +6,7 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-replication</artifactId>
@@ -14,6 +15,7 @@
 
   <properties>
     <varve.fixtures.skip>false</varve.fixtures.skip>
+    <varve.lint.exports>-exports</varve.lint.exports>
   </properties>
 
   <dependencies>
@@ -75,8 +77,6 @@
               <!-- JRaft shares a package with protobuf, so both stay on the class path: see module-info. -->
               <compilerArgs combine.children="append">
                 <arg>--add-reads=dev.varve.replication=ALL-UNNAMED</arg>
-                <!-- Only modules of this project use these packages; what they pass on is not exported to them. -->
-                <arg>-Xlint:-exports</arg>
               </compilerArgs>
             </configuration>
           </execution>

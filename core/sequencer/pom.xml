@@ -6,10 +6,11 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-sequencer</artifactId>
-  <name>Varve: Commands</name>
+  <name>Varve: Sequencer</name>
   <description>Decides conditional writes in one order.</description>
 
   <properties>

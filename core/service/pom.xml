@@ -7,6 +7,7 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-service</artifactId>
@@ -28,15 +29,7 @@
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-redis</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.varve</groupId>
       <artifactId>varve-replication</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.varve</groupId>
-      <artifactId>varve-sharding</artifactId>
     </dependency>
     <dependency>
       <groupId>com.google.errorprone</groupId>

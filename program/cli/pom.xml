@@ -6,6 +6,7 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-cli</artifactId>
@@ -21,6 +22,18 @@
     <dependency>
       <groupId>dev.varve</groupId>
       <artifactId>varve-redis</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.varve</groupId>
+      <artifactId>varve-http</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.varve</groupId>
+      <artifactId>varve-backup-server</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.varve</groupId>
+      <artifactId>varve-insight</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>

@@ -6,15 +6,19 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-server</artifactId>
   <name>Varve: Server</name>
-  <description>One process: listeners, metrics, lifecycle.</description>
+  <description>Assembles the core and the features.</description>
 
   <properties>
+    <varve.lint.exports>-exports</varve.lint.exports>
     <!-- The tests often wait. They share static state, so they run in two JVMs and not in two threads. -->
     <forkCount>2</forkCount>
+    <varve.test.leaks>${varve.test.leaks.counted}</varve.test.leaks>
+    <varve.fixtures.skip>false</varve.fixtures.skip>
   </properties>
 
   <dependencies>
@@ -24,31 +28,31 @@
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-protocol</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.varve</groupId>
-      <artifactId>varve-sequencer</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.varve</groupId>
-      <artifactId>varve-redis</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>dev.varve</groupId>
       <artifactId>varve-replication</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-sharding</artifactId>
+      <artifactId>varve-http</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-service</artifactId>
+      <artifactId>varve-insight</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
-      <artifactId>varve-console</artifactId>
+      <artifactId>varve-quotas</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.varve</groupId>
+      <artifactId>varve-backup-server</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.varve</groupId>
+      <artifactId>varve-shard-server</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.varve</groupId>
+      <artifactId>varve-redis-server</artifactId>
     </dependency>
     <dependency>
       <groupId>com.google.errorprone</groupId>
@@ -58,26 +62,6 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-transport</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-handler</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-codec-http</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.prometheus</groupId>
-      <artifactId>prometheus-metrics-model</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.prometheus</groupId>
-      <artifactId>prometheus-metrics-exposition-textformats</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.varve</groupId>
@@ -90,35 +74,4 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>default-compile</id>
-            <configuration>
-              <compilerArgs combine.children="append">
-                <!-- The features in this module use Feature and Node, whose types are not exported to others. -->
-                <arg>-Xlint:-exports</arg>
-              </compilerArgs>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <systemPropertyVariables>
-            <!-- Every buffer that is lost is reported, and they are counted. -->
-            <io.netty.leakDetection.level>paranoid</io.netty.leakDetection.level>
-            <io.netty.customResourceLeakDetector>dev.varve.server.OpenBuffers</io.netty.customResourceLeakDetector>
-          </systemPropertyVariables>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>

@@ -6,6 +6,7 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-system-tests</artifactId>
@@ -78,7 +79,7 @@
                 <varve.chaos.minutes>${minutes}</varve.chaos.minutes>
                 <varve.seed>${seed}</varve.seed>
                 <varve.chaos.nodes>${nodes}</varve.chaos.nodes>
-                <varve.chaos.shards>${shards}</varve.chaos.shards>
+                <varve.shards>${shards}</varve.shards>
                 <varve.chaos.skew>${skew}</varve.chaos.skew>
                 <varve.chaos.clients>${clients}</varve.chaos.clients>
                 <varve.chaos.faults>${faults}</varve.chaos.faults>

@@ -11,7 +11,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-VARVE = os.environ.get("VARVE") or str(pathlib.Path(__file__).resolve().parent.parent / "varve")
+VARVE = os.environ.get("VARVE") or str(pathlib.Path(__file__).resolve().parents[2] / "varve")
 START_SECONDS = 120
 
 

@@ -6,6 +6,7 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-testkit</artifactId>
@@ -14,6 +15,7 @@
 
   <properties>
     <varve.test.compiler></varve.test.compiler> <!-- The usual one. -->
+    <varve.lint.exports>-exports</varve.lint.exports>
   </properties>
 
   <dependencies>
@@ -41,21 +43,6 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <configuration>
-          <compilerArgs combine.children="append">
-            <!-- The types of storage's edge, which this module implements, are exported to a few modules only. -->
-            <arg>-Xlint:-exports</arg>
-          </compilerArgs>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 
   <profiles>
     <profile>

@@ -7,11 +7,16 @@
     <groupId>dev.varve</groupId>
     <artifactId>varve-parent</artifactId>
     <version>0.7.0-SNAPSHOT</version>
+    <relativePath>../../../pom.xml</relativePath>
   </parent>
 
   <artifactId>varve-sharding</artifactId>
   <name>Varve: Sharding</name>
   <description>Ranges of keys in several Raft groups: their catalogue, routing, splits and moves.</description>
+
+  <properties>
+    <varve.lint.exports>-exports</varve.lint.exports>
+  </properties>
 
   <dependencies>
     <dependency>
@@ -60,24 +65,4 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>default-compile</id>
-            <configuration>
-              <compilerArgs combine.children="append">
-                <!-- Only modules of this project use these packages; what they pass on is not exported to them. -->
-                <arg>-Xlint:-exports</arg>
-              </compilerArgs>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-    </plugins>
-  </build>
 </project>

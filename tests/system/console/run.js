@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { runTests } from './harness/index.js';
 import { readCommandLine } from './harness/setup.js';
 
-const { values, positionals } = readCommandLine(`Usage: system-tests/console/run [OPTION]... [FILE]...
+const { values, positionals } = readCommandLine(`Usage: tests/system/console/run [OPTION]... [FILE]...
 Tests the console in Chromium, against real servers. A FILE is the name of a file in tests/, such as keys.
 
   --only REGEXP    runs only the tests whose name matches

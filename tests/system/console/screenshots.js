@@ -6,7 +6,7 @@ import { ROOT, readCommandLine } from './harness/setup.js';
 import { fillShop, putSlowly, reportBackups, startLoad } from './harness/shop.js';
 import { VIEWS, opener, visit } from './harness/views.js';
 
-const { values, positionals } = readCommandLine(`Usage: system-tests/console/screenshots [OPTION]... [PAGE]...
+const { values, positionals } = readCommandLine(`Usage: tests/system/console/screenshots [OPTION]... [PAGE]...
 Starts three nodes with the data and the load of a web shop, and takes the screenshot of the tour, docs/console.png.
 
   --all DIR        instead saves every PAGE (default: all) in light, in dark and at 400 px into DIR

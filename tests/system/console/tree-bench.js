@@ -5,7 +5,7 @@ import { closeBrowser, openTab } from './harness/browser.js';
 import { startServer } from './harness/servers.js';
 import { readCommandLine } from './harness/setup.js';
 
-const { values } = readCommandLine(`Usage: system-tests/console/tree-bench [OPTION]...
+const { values } = readCommandLine(`Usage: tests/system/console/tree-bench [OPTION]...
 Stores 1,000,000 keys in 1,000 folders, and prints the time from a click in the tree until the new rows are painted.
 
   --rounds N       how often each step is taken. Default: 11

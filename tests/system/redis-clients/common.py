@@ -9,7 +9,7 @@ import time
 import urllib.request
 
 HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parent.parent
+ROOT = HERE.parents[2]
 VARVE = os.environ.get("VARVE") or ROOT / "varve"
 PATIENCE_SECONDS = 120
 

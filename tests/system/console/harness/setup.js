@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 const HERE = fileURLToPath(new URL('..', import.meta.url));
 
 /** The root of the repository. */
-export const ROOT = resolve(HERE, '../..');
+export const ROOT = resolve(HERE, '../../..');
 
 /** Holds the data of the servers, their logs, and the certificates. */
 export const scratch = mkdtempSync(join(tmpdir(), 'varve-console-'));

@@ -5,10 +5,13 @@ module dev.varve.cli {
     requires ch.qos.logback.classic;
     requires ch.qos.logback.core;
     requires dev.varve.backup;
+    requires dev.varve.backupserver;
     requires dev.varve.client;
-    requires dev.varve.sequencer;
+    requires dev.varve.http;
+    requires dev.varve.insight;
     requires dev.varve.protocol;
     requires dev.varve.redis;
+    requires dev.varve.sequencer;
     requires dev.varve.server;
     requires dev.varve.storage;
     requires dev.varve.transfer;

@@ -2,9 +2,9 @@
 @SuppressWarnings("module") // The command line is compiled later, so javac cannot see it here.
 module dev.varve.transfer {
     requires transitive dev.varve.client;
-    requires dev.varve.sequencer;
     requires transitive dev.varve.protocol;
     requires dev.varve.redis;
+    requires dev.varve.sequencer;
     requires dev.varve.storage;
     requires com.github.luben.zstd_jni;
     requires org.apache.commons.compress;

@@ -1,7 +1,7 @@
 /** Ranges of keys in several Raft groups: their catalogue, routing, splits and moves. */
 module dev.varve.sharding {
-    requires transitive dev.varve.sequencer;
     requires transitive dev.varve.replication;
+    requires transitive dev.varve.sequencer;
     requires transitive dev.varve.storage;
     requires static com.google.errorprone.annotations;
     requires org.slf4j;

@@ -3,6 +3,7 @@ package dev.varve.http;
 import dev.varve.http.metrics.Gauge;
 import dev.varve.http.net.EventLoops;
 import dev.varve.http.options.ServerOptions;
+import dev.varve.http.options.Timeouts;
 import dev.varve.http.routes.HttpListener;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeProfile;

@@ -59,7 +59,7 @@ final class SequencerModelTest {
             return new RandomInterleaving(seed, committer, encoding.writer()::encode).run();
         } catch (AssertionError | RuntimeException e) {
             throw new AssertionError(
-                    "repeat with: mvn test -pl commands -am -Dtest=SequencerModelTest"
+                    "repeat with: mvn test -pl core/sequencer -am -Dtest=SequencerModelTest"
                             + " -Dsurefire.failIfNoSpecifiedTests=false -DargLine=-Dsequencer.seed=" + seed,
                     e);
         }

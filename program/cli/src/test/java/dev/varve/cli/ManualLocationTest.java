@@ -2,6 +2,7 @@ package dev.varve.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,7 +14,7 @@ class ManualLocationTest {
     @Test
     void theHelpNamesTheManual() throws IOException {
         assertThat(Main.commandLine(Console.system()).getUsageMessage())
-                .contains(Path.of("../docs/README.md").toRealPath().toString());
+                .contains(Checkout.file("docs/README.md").toRealPath().toString());
     }
 
     @Test

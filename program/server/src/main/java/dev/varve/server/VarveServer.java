@@ -3,6 +3,7 @@ package dev.varve.server;
 import dev.varve.backupserver.BackupFeature;
 import dev.varve.http.CoreServer;
 import dev.varve.http.Feature;
+import dev.varve.http.StartupException;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.insight.InsightFeature;
 import dev.varve.quotas.QuotaFeature;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
+import dev.varve.testkit.Checkout;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
@@ -32,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class AlarmsTest {
 
-    private static final Path ROOT = Path.of("..");
+    private static final Path ROOT = Checkout.ROOT;
     private static final Path ALARMS = ROOT.resolve("packaging/monitoring/alarms.yml");
     private static final Path DASHBOARD = ROOT.resolve("packaging/monitoring/dashboard.json");
     private static final Path MANUAL = ROOT.resolve("docs/operations/monitoring.md");

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** How the files of the console are served. The tests in {@code system-tests/console} use them in a browser. */
+/** How the files of the console are served. The tests in {@code tests/system/console} use them in a browser. */
 @Timeout(120)
 class ConsoleTest extends SharedServer {
 

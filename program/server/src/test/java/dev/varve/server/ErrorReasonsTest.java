@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.ReceivedProblem;
 import dev.varve.sequencer.failures.FailureReason;
+import dev.varve.testkit.Checkout;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -41,8 +42,9 @@ class ErrorReasonsTest {
 
     @Test
     void eachReasonIsDocumented() throws Exception {
-        String manual = Files.readString(Path.of("../docs/reference/http.md"));
-        String schema = Files.readString(Path.of("src/main/resources/dev/varve/server/http/openapi.json"));
+        String manual = Files.readString(Checkout.file("docs/reference/http.md"));
+        String schema =
+                Files.readString(Checkout.file("core/http/src/main/resources/dev/varve/http/routes/openapi.json"));
         for (FailureReason reason : FailureReason.values()) {
             assertThat(manual.contains("`" + reason.code() + "`") && schema.contains("\"" + reason.code() + "\""))
                     .as(reason.code())

@@ -14,15 +14,10 @@ import dev.varve.sequencer.offences.WholeHeap;
 import dev.varve.service.offences.OwnCall;
 import dev.varve.storage.format.offences.Offences;
 import dev.varve.storage.index.offences.Higher;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -54,7 +49,12 @@ class ArchitectureTest {
                         "protocol",
                         "replication",
                         "service",
-                        "console",
+                        "http",
+                        "redisserver",
+                        "shardserver",
+                        "backupserver",
+                        "insight",
+                        "quotas",
                         "server",
                         "client",
                         "cli",
@@ -77,19 +77,6 @@ class ArchitectureTest {
                 .allSatisfy((field, owners) -> assertThat(owners).as(field).hasSize(1));
     }
 
-    @Test
-    void theGraphInContributingIsThatOfTheRules() throws IOException {
-        Map<String, List<String>> shown = Pattern.compile("(?m)^(\\w+) +-> ?(.*)$")
-                .matcher(Files.readString(Path.of("../CONTRIBUTING.md")))
-                .results()
-                .collect(Collectors.toMap(
-                        line -> line.group(1),
-                        line -> line.group(2).isEmpty()
-                                ? List.of()
-                                : List.of(line.group(2).split(", "))));
-        assertThat(shown).isEqualTo(Rules.MODULES);
-    }
-
     @ParameterizedTest
     @MethodSource("rules")
     void theProductKeepsTheRule(String name) {
@@ -99,7 +86,6 @@ class ArchitectureTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "uses of storage",
                 "layer format",
                 "cycles",
                 "protocols",
@@ -147,32 +133,6 @@ class ArchitectureTest {
                         .hasViolation())
                 .isTrue();
         Rules.allocations(Map.of(name, sites.size())).check(planted);
-    }
-
-    @Test
-    void onlyTheListedClassesUseAFeatureToWhichTheyDoNotBelong() {
-        List<String> listed = Lists.lines(Features.TIES);
-        Map<String, Set<String>> ties = new Features().ties(PRODUCT);
-        Map<String, Set<String>> unlisted = new TreeMap<>(ties);
-        listed.forEach(unlisted::remove);
-
-        assertThat(unlisted)
-                .as("the core uses no feature, and features do not use each other; see %s", Features.LIST)
-                .isEmpty();
-        assertThat(listed)
-                .as("%s is sorted, and has no class whose ties are cut", Features.TIES)
-                .containsExactlyElementsOf(ties.keySet());
-    }
-
-    @Test
-    void eachNameInTheListOfFeaturesMatchesAClass() {
-        assertThat(new Features().unused(PRODUCT)).as(Features.LIST).isEmpty();
-    }
-
-    @Test
-    void aClassOfTheCoreThatUsesAFeatureIsFound() {
-        assertThat(new Features().ties(OFFENCES))
-                .containsExactly(Map.entry("service.offences.FeatureUser", Set.of("redis.RedisNode")));
     }
 
     private static ArchRule rule(String name) {

@@ -2,9 +2,9 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -19,7 +19,7 @@ class ChangelogTest {
 
     /** Returns the text of each version that has a predecessor, without the marks of its heading. */
     private static List<String> upgrades() throws IOException {
-        return Stream.of(Files.readString(Path.of("../CHANGELOG.md")).split("(?m)^## "))
+        return Stream.of(Files.readString(Checkout.file("CHANGELOG.md")).split("(?m)^## "))
                 .skip(1)
                 .filter(version -> !version.startsWith("0.1.0"))
                 .toList();

@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,7 +15,7 @@ import org.junit.jupiter.api.Test;
 /** The index in {@code docs/decisions/README.md} lists each decision, and no other. */
 class DecisionIndexTest {
 
-    private static final Path DECISIONS = Path.of("../docs/decisions");
+    private static final Path DECISIONS = Checkout.file("docs/decisions");
 
     private static final Pattern LINK = Pattern.compile("]\\((\\d{4}-[^)]+\\.md)\\)");
 

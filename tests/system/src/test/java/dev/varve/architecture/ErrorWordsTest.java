@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,7 +16,12 @@ import org.junit.jupiter.api.Test;
 /** The server may reword its errors. So its clients decide by codes and reasons, and search no text for a phrase. */
 class ErrorWordsTest {
 
-    private static final List<String> CLIENTS = List.of("backup", "cli", "client", "console", "transfer");
+    private static final List<String> CLIENTS = List.of(
+            "features/backup/library/src/main",
+            "features/insight/src/main/resources",
+            "libraries/client/src/main",
+            "program/cli/src/main",
+            "program/transfer/src/main");
 
     /** A search for two words, or for any word in a message. A word in capitals is the code of a Redis error. */
     private static final Pattern SEARCH = Pattern.compile("""
@@ -40,8 +46,8 @@ class ErrorWordsTest {
     @Test
     void noClientSearchesAnErrorForWords() throws IOException {
         List<String> searching = new ArrayList<>();
-        for (String module : CLIENTS) {
-            try (Stream<Path> files = Files.walk(Path.of("..", module, "src", "main"))) {
+        for (String sources : CLIENTS) {
+            try (Stream<Path> files = Files.walk(Checkout.file(sources))) {
                 for (Path file : files.filter(each -> each.toString().matches(".*\\.(java|js)"))
                         .toList()) {
                     if (SEARCH.matcher(Files.readString(file)).find()) {

@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,7 +21,7 @@ import org.junit.jupiter.api.Test;
  */
 class GuaranteesTest {
 
-    private static final Path ROOT = Path.of("..");
+    private static final Path ROOT = Checkout.ROOT;
 
     /** A table whose last column is {@code tests}. The group has its rows. */
     private static final Pattern TABLE = Pattern.compile("\\| tests \\|\n.*\n((?:\\|.*\n)+)");
@@ -31,13 +32,11 @@ class GuaranteesTest {
 
     private static List<Path> testSources() throws IOException {
         List<Path> sources = new ArrayList<>();
-        try (Stream<Path> modules = Files.list(ROOT)) {
-            for (Path module : modules.toList()) {
-                Path directory = module.resolve("src/test/java");
-                if (Files.isDirectory(directory)) {
-                    try (Stream<Path> files = Files.walk(directory)) {
-                        files.forEach(sources::add);
-                    }
+        for (Path module : Checkout.modules()) {
+            Path directory = module.resolve("src/test/java");
+            if (Files.isDirectory(directory)) {
+                try (Stream<Path> files = Files.walk(directory)) {
+                    files.forEach(sources::add);
                 }
             }
         }

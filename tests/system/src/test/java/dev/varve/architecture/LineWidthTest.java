@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -39,7 +40,7 @@ class LineWidthTest {
 
     private static List<Path> texts() throws IOException {
         List<Path> texts = new ArrayList<>();
-        Files.walkFileTree(Path.of(".."), new SimpleFileVisitor<>() {
+        Files.walkFileTree(Checkout.ROOT, new SimpleFileVisitor<>() {
             @Override
             public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes) {
                 return directory.getFileName().toString().matches("target|\\.[^.].*")
@@ -61,7 +62,8 @@ class LineWidthTest {
     @Test
     void commentsAndDocumentsAreWrapped() throws IOException {
         List<Path> texts = texts();
-        assertThat(texts).contains(Path.of("../README.md"), Path.of("../varve"), Path.of("../storage/pom.xml"));
+        assertThat(texts)
+                .contains(Checkout.file("README.md"), Checkout.file("varve"), Checkout.file("core/storage/pom.xml"));
 
         List<String> tooWide = new ArrayList<>();
         for (Path file : texts) {

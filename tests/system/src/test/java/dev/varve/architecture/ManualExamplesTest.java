@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.Test;
  */
 class ManualExamplesTest {
 
-    private static final Path ROOT = Path.of("..");
+    private static final Path ROOT = Checkout.ROOT;
 
     /** The colon makes a region begin on the next line. Without it, javadoc finds a blank line and a mismatch. */
     private static final Pattern REGION = Pattern.compile("(?ms)^ *// @start region=(\\w+) :\n(.*?)\n *// @end$");
@@ -35,13 +36,11 @@ class ManualExamplesTest {
     /** Returns the Java files below {@code src/KIND/java} of all modules. */
     private static List<Path> sources(String kind) throws IOException {
         List<Path> sources = new ArrayList<>();
-        try (Stream<Path> modules = Files.list(ROOT)) {
-            for (Path module : modules.toList()) {
-                Path directory = module.resolve("src/" + kind + "/java");
-                if (Files.isDirectory(directory)) {
-                    try (Stream<Path> files = Files.walk(directory)) {
-                        files.filter(file -> file.toString().endsWith(".java")).forEach(sources::add);
-                    }
+        for (Path module : Checkout.modules()) {
+            Path directory = module.resolve("src/" + kind + "/java");
+            if (Files.isDirectory(directory)) {
+                try (Stream<Path> files = Files.walk(directory)) {
+                    files.filter(file -> file.toString().endsWith(".java")).forEach(sources::add);
                 }
             }
         }
@@ -53,7 +52,7 @@ class ManualExamplesTest {
         Map<String, String> regions = new HashMap<>();
         for (Path file : sources("test")) {
             if (file.endsWith("ManualExamples.java")) {
-                String path = file.subpath(5, file.getNameCount()).toString();
+                String path = file.toString().replaceFirst(".*?/src/test/java/", "");
                 String type = path.replace(".java", "").replace('/', '.');
                 REGION.matcher(Files.readString(file))
                         .results()
@@ -65,8 +64,8 @@ class ManualExamplesTest {
         return regions;
     }
 
-    private static Path module(Path source) {
-        return source.getName(1);
+    private static String module(Path source) {
+        return source.toString().replaceFirst("/src/.*", "");
     }
 
     /** Returns a source without the asterisks that begin the lines of its comments. */

@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.Markdown;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -21,7 +22,7 @@ import org.junit.jupiter.api.Test;
 /** Each page and anchor exists that the manual links to, or that the product names. */
 class ManualLinksTest {
 
-    private static final Path ROOT = Path.of("..");
+    private static final Path ROOT = Checkout.ROOT;
 
     private static final Pattern CODE_BLOCK = Pattern.compile("(?ms)^ *```.*?^ *```$");
     private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)$");
@@ -68,7 +69,7 @@ class ManualLinksTest {
     @Test
     void everyLinkOfTheManualResolves() throws IOException {
         List<Path> pages = Stream.concat(files(ROOT, 2).stream(), files(ROOT.resolve("docs"), 9).stream())
-                .filter(file -> file.toString().endsWith(".md") && !file.startsWith("../target"))
+                .filter(file -> file.toString().endsWith(".md") && !file.startsWith(ROOT.resolve("target")))
                 .distinct()
                 .toList();
         assertThat(pages).contains(ROOT.resolve("README.md"), ROOT.resolve("docs/reference/http.md"));
@@ -91,11 +92,9 @@ class ManualLinksTest {
         for (String directory : List.of("debian", "helm", "monitoring")) {
             product.addAll(files(ROOT.resolve("packaging").resolve(directory), Integer.MAX_VALUE));
         }
-        try (Stream<Path> modules = Files.list(ROOT)) {
-            for (Path sources :
-                    modules.map(module -> module.resolve("src/main")).toList()) {
-                product.addAll(Files.isDirectory(sources) ? files(sources, Integer.MAX_VALUE) : List.of());
-            }
+        for (Path module : Checkout.modules()) {
+            Path sources = module.resolve("src/main");
+            product.addAll(Files.isDirectory(sources) ? files(sources, Integer.MAX_VALUE) : List.of());
         }
         return product;
     }

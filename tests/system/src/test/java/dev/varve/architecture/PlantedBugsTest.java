@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +17,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** The suite {@code planted-bugs} runs rarely. This test notices at once when a change outdates one of its patches. */
 class PlantedBugsTest {
 
-    private static final Path ROOT = Path.of("..");
+    private static final Path ROOT = Checkout.ROOT;
 
     /** A patch names the test that finds its bug, and has one hunk. */
     private static final Pattern PATCH = Pattern.compile(

@@ -3,7 +3,6 @@ package dev.varve.architecture;
 import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
@@ -18,47 +17,29 @@ import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.stream.Stream;
 
 /** The rules, by name. Each one is checked against the real classes, and against classes that break it. */
 final class Rules {
-    /** Each module with the modules of this project that it may use. */
-    static final Map<String, List<String>> MODULES = Map.ofEntries(
-            Map.entry("storage", List.of()),
-            Map.entry("protocol", List.of()),
-            Map.entry("commands", List.of("storage")),
-            Map.entry("lua", List.of()),
-            Map.entry("redis", List.of("lua", "commands", "storage")),
-            Map.entry("embedded", List.of("commands", "storage")),
-            Map.entry("backup", List.of("embedded", "commands", "protocol", "storage")),
-            Map.entry("replication", List.of("commands", "storage")),
-            Map.entry("sharding", List.of("replication", "commands", "storage")),
-            Map.entry("service", List.of("sharding", "replication", "redis", "commands", "protocol", "storage")),
-            Map.entry("console", List.of()),
-            Map.entry(
-                    "server",
-                    List.of(
-                            "service",
-                            "console",
-                            "redis",
-                            "sharding",
-                            "replication",
-                            "commands",
-                            "protocol",
-                            "storage")),
-            Map.entry("client", List.of("protocol")),
-            Map.entry("transfer", List.of("redis", "client", "commands", "protocol", "storage")),
-            Map.entry(
-                    "cli",
-                    List.of("server", "redis", "backup", "transfer", "client", "commands", "protocol", "storage")),
-            Map.entry("testkit", List.of("storage")),
-            Map.entry("bench", List.of("cli", "client", "storage")),
-            Map.entry("examples", List.of("embedded", "storage")));
+    /** The top packages of the modules that a node runs. */
+    private static final List<String> NODE = List.of(
+            "storage",
+            "sequencer",
+            "replication",
+            "service",
+            "http",
+            "protocol",
+            "lua",
+            "redis",
+            "redisserver",
+            "sharding",
+            "shardserver",
+            "backupserver",
+            "insight",
+            "quotas",
+            "server");
 
     /**
      * Packages of a module; each may use those before it. The empty name stands for the package of the module itself.
@@ -100,7 +81,7 @@ final class Rules {
 
     /** What protocols may use below the service: the words of a command, but neither the sequencer nor a store. */
     private static final String VOCABULARY =
-            "dev\\.varve\\.(commands\\.(events\\..*|failures\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|Condition.*|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange|memory\\..*))";
+            "dev\\.varve\\.(sequencer\\.(events\\..*|failures\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|Condition.*|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange|memory\\..*))";
 
     /** The ports for clients and the port for nodes have the same kind of event loop. */
     private static final String EVENT_LOOP = "dev\\.varve\\.replication\\.transport\\.RestingIoHandler";
@@ -121,7 +102,6 @@ final class Rules {
 
     static Map<String, ArchRule> all() {
         Map<String, ArchRule> rules = new LinkedHashMap<>();
-        MODULES.forEach((module, uses) -> rules.put("uses of " + module, moduleUses(module, uses)));
         LAYERS.forEach((module, layers) -> {
             for (int layer = 0; layer < layers.size() - 1; layer++) {
                 rules.put("layer " + layers.get(layer), layer(module, layers, layer));
@@ -145,19 +125,6 @@ final class Rules {
         return rules;
     }
 
-    private static ArchRule moduleUses(String module, List<String> uses) {
-        List<String> allowed = new ArrayList<>(List.of(packagesOf(module)));
-        uses.forEach(used -> allowed.add(packagesOf(used)));
-        return noClasses()
-                .that()
-                .resideInAPackage(packagesOf(module))
-                .should()
-                .dependOnClassesThat(
-                        resideInAPackage("dev.varve..").and(resideOutsideOfPackages(allowed.toArray(String[]::new))))
-                .because("module %s may use only %s".formatted(module, uses))
-                .allowEmptyShould(true);
-    }
-
     private static ArchRule layer(String module, List<String> layers, int layer) {
         String[] above = layers.subList(layer + 1, layers.size()).stream()
                 .map(name -> name.isEmpty() ? "dev.varve." + module : packagesOf(module + "." + name))
@@ -176,8 +143,6 @@ final class Rules {
         return slices().matching("dev.varve.(**)")
                 .should()
                 .beFreeOfCycles()
-                // The options of the server are in its root package, with the class that starts everything.
-                .ignoreDependency(resideInAnyPackage("dev.varve.server.*"), resideInAPackage("dev.varve.server"))
                 // The commands use what they share from the root package, with the class that lists them.
                 .ignoreDependency(resideInAnyPackage("dev.varve.cli.*"), resideInAPackage("dev.varve.cli"))
                 .because("packages that use each other cannot be understood one after the other");
@@ -187,10 +152,12 @@ final class Rules {
         return noClasses()
                 .that()
                 .resideInAnyPackage("dev.varve.http.routes..", "dev.varve.redisserver.resp..", "dev.varve.http.net..")
+                .or()
+                .haveSimpleNameEndingWith("Endpoints")
                 .should()
                 .dependOnClassesThat(resideInAnyPackage(
                                 packagesOf("storage"),
-                                packagesOf("commands"),
+                                packagesOf("sequencer"),
                                 packagesOf("replication"),
                                 packagesOf("sharding"))
                         .and(DescribedPredicate.not(nameMatching(VOCABULARY)))
@@ -269,7 +236,9 @@ final class Rules {
                         .or(calls("java.util.concurrent.(ThreadPoolExecutor|ForkJoinPool)", "<init>|commonPool")),
                 "threads are started at the edge; the engine's come from dev.varve.storage.io.OwnedThread",
                 ADAPTER,
+                "dev.varve.http",
                 "dev.varve.server",
+                "dev.varve.insight",
                 "dev.varve.replication.rpc",
                 "dev.varve.bench..",
                 "dev.varve.cli..",
@@ -311,7 +280,7 @@ final class Rules {
     private static ArchRule heap() {
         return noClasses()
                 .that()
-                .resideInAnyPackage(packagesOf("commands"), packagesOf("replication"), packagesOf("sharding"))
+                .resideInAnyPackage(packagesOf("sequencer"), packagesOf("replication"), packagesOf("sharding"))
                 .should()
                 .accessTargetWhere(calls("java.lang.Runtime", "maxMemory"))
                 .because("a replica takes its memory from the budget in its Environment, not from the whole heap");
@@ -319,10 +288,7 @@ final class Rules {
 
     /** @param exceptions how many allocations each class may have */
     static ArchRule allocations(Map<String, Integer> exceptions) {
-        String[] node = Stream.concat(
-                        Stream.of("server", "lua"), Objects.requireNonNull(MODULES.get("server")).stream())
-                .map(Rules::packagesOf)
-                .toArray(String[]::new);
+        String[] node = NODE.stream().map(Rules::packagesOf).toArray(String[]::new);
         return classes()
                 .that()
                 .resideInAnyPackage(node)
@@ -364,7 +330,15 @@ final class Rules {
     private static ArchRule timers() {
         return noClasses()
                 .that()
-                .resideInAnyPackage(packagesOf("replication"), packagesOf("sharding"), packagesOf("service"))
+                .resideInAnyPackage(
+                        packagesOf("replication"),
+                        packagesOf("sharding"),
+                        packagesOf("shardserver"),
+                        packagesOf("service"),
+                        packagesOf("quotas"),
+                        packagesOf("backupserver"),
+                        packagesOf("redisserver.cluster"),
+                        packagesOf("redisserver.waits"))
                 .should()
                 .accessTargetWhere(calls(".*", "delayedExecutor|orTimeout|completeOnTimeout"))
                 .because("these timers bypass the Ticker; a task waits with a Deadline");

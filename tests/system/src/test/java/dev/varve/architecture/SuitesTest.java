@@ -2,6 +2,7 @@ package dev.varve.architecture;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,17 +16,17 @@ import org.junit.jupiter.api.Test;
 /** Every proof and every test script belongs to a suite of {@code .ci/suites}. Otherwise no CI would ever run it. */
 class SuitesTest {
 
-    private static final Path ROOT = Path.of("..");
+    private static final Path ROOT = Checkout.ROOT;
 
     private static final Pattern PROOF = Pattern.compile("@Tag\\(\"proof\"\\)");
 
     /** The scripts that take screenshots or measure, and give no verdict. {@code upgrade} only starts a proof. */
     private static final Set<String> TOOLS = Set.of(
-            "system-tests/console/screenshots",
-            "system-tests/console/tree-bench",
-            "system-tests/upgrade",
-            "system-tests/redis-suite",
-            "system-tests/redis-py-suite");
+            "tests/system/console/screenshots",
+            "tests/system/console/tree-bench",
+            "tests/system/upgrade",
+            "tests/system/redis-suite",
+            "tests/system/redis-py-suite");
 
     /** Returns the words that the suites have for a key. */
     private static List<String> words(String key) throws IOException {
@@ -45,7 +46,7 @@ class SuitesTest {
     /** Returns the names of the classes that have the tag, without {@code dev.varve.}. */
     private static List<String> proofs() throws IOException {
         List<String> proofs = new ArrayList<>();
-        for (Path module : files(ROOT, 1)) {
+        for (Path module : Checkout.modules()) {
             Path sources = module.resolve("src/test/java/dev/varve");
             for (Path file : Files.isDirectory(sources) ? files(sources, Integer.MAX_VALUE) : List.<Path>of()) {
                 String name = sources.relativize(file).toString();
@@ -87,13 +88,13 @@ class SuitesTest {
                 .forEach(call -> called.add("packaging/tests/" + call.group(1)));
 
         List<String> scripts = Stream.concat(
-                        files(ROOT.resolve("system-tests"), 2).stream(),
+                        files(ROOT.resolve("tests/system"), 2).stream(),
                         files(ROOT.resolve("packaging/tests"), 1).stream())
                 .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
                 .map(file -> ROOT.relativize(file).toString())
-                .filter(script -> !script.startsWith("system-tests/target/"))
+                .filter(script -> !script.startsWith("tests/system/target/"))
                 .toList();
-        assertThat(scripts).contains("system-tests/upgrade", "system-tests/console/run");
+        assertThat(scripts).contains("tests/system/upgrade", "tests/system/console/run");
         assertThat(scripts)
                 .filteredOn(script -> !called.contains(script) && !TOOLS.contains(script))
                 .as("scripts that are missing in .ci/suites")

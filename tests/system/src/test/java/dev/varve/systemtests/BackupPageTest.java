@@ -18,6 +18,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.Routes;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,8 +70,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Timeout(600)
 class BackupPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/backup.md");
-    private static final Path UNDO = Path.of("../docs/operations/undo.md");
+    private static final Path PAGE = Checkout.file("docs/operations/backup.md");
+    private static final Path UNDO = Checkout.file("docs/operations/undo.md");
     private static final String TIME = "2026-12-23T10:00:00Z";
     private static final int ORDERS = 50;
 

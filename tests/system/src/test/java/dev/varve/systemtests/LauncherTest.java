@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.nio.charset.Charset;
@@ -40,11 +41,11 @@ class LauncherTest {
         directory = directory.toRealPath(); // On macOS it lies behind a symbolic link.
         root = Files.createDirectories(directory.resolve("clone"));
         error = directory.resolve("error");
-        Files.copy(Path.of("..", "varve"), root.resolve("varve"));
+        Files.copy(Checkout.file("varve"), root.resolve("varve"));
         // The launcher sees only the memory that a test describes.
         Files.writeString(
                 Files.createDirectory(root.resolve("packaging")).resolve("varve"),
-                Files.readString(Path.of("..", "packaging", "varve"))
+                Files.readString(Checkout.file("packaging/varve"))
                         .replace("getconf PAGESIZE", "cat '" + directory.resolve("page-size") + "'")
                         .replace("PROC=/proc", "PROC='" + directory.resolve("proc") + "'")
                         .replace("CGROUPS=/sys/fs/cgroup", "CGROUPS='" + directory.resolve("cgroup") + "'"));
@@ -389,7 +390,8 @@ class LauncherTest {
         beUnbuilt();
         Files.writeString(
                 directory.resolve("maven/bin/mvn"),
-                "touch cli/target/quick/dist/lib/picocli-4.jar\necho \"$_JAVA_OPTIONS\" >'" + root + "/last-options'\n",
+                "touch program/cli/target/quick/dist/lib/picocli-4.jar\necho \"$_JAVA_OPTIONS\" >'" + root
+                        + "/last-options'\n",
                 StandardOpenOption.APPEND);
         Path seen = directory.resolve("seen");
         Files.writeString(directory.resolve("jdk/bin/java"), """
@@ -407,7 +409,8 @@ class LauncherTest {
         assertThat(buildAndRun("-XX:+UseParallelGC"))
                 .anyMatch(line -> line.contains("-XX:AOTCacheOutput="))
                 .allSatisfy(line -> assertThat(collectors(line)).containsExactly("Parallel"));
-        String maven = Files.readString(Path.of("../.mvn/jvm.config")) + Files.readString(root.resolve("last-options"));
+        String maven =
+                Files.readString(Checkout.file(".mvn/jvm.config")) + Files.readString(root.resolve("last-options"));
         assertThat(collectors(maven)).containsExactly("Parallel");
     }
 
@@ -429,7 +432,7 @@ class LauncherTest {
         Files.writeString(maven, """
             #!/bin/sh
             echo Apache Maven 3.10.3
-            mkdir -p cli/target/quick/dist/lib && touch cli/target/quick/varve-cli-1.jar
+            mkdir -p program/cli/target/quick/dist/lib && touch program/cli/target/quick/varve-cli-1.jar
             """);
         assertThat(maven.toFile().setExecutable(true)).isTrue();
     }
@@ -493,10 +496,10 @@ class LauncherTest {
         Files.writeString(
                 maven, "#!/bin/sh\ncase \"$*\" in *--version*) echo Apache Maven 3.10.3 ;; *) exit 1 ;; esac\n");
         assertThat(maven.toFile().setExecutable(true)).isTrue();
-        Path sources = Files.createDirectories(root.resolve("storage/src/main/java"));
+        Path sources = Files.createDirectories(root.resolve("core/storage/src/main/java"));
         Path source = Files.writeString(sources.resolve("Store.java"), "");
-        Path module = Files.writeString(root.resolve("storage/pom.xml"), "");
-        Path tests = Files.createDirectories(root.resolve("storage/src/test"));
+        Path module = Files.writeString(root.resolve("core/storage/pom.xml"), "");
+        Path tests = Files.createDirectories(root.resolve("core/storage/src/test"));
         Path testkit = Files.writeString(
                 Files.createDirectories(root.resolve("testkit")).resolve("pom.xml"), "");
         FileTime built = FileTime.from(Instant.now().plusSeconds(10));
@@ -527,8 +530,10 @@ class LauncherTest {
     @Test
     void theBytesOfTheSourcesDecideWhetherABuildIsFreshNotTheirTimes() throws Exception {
         Path source = Files.writeString(
-                Files.createDirectories(root.resolve("storage/src/main/java")).resolve("Store.java"), "class Store {}");
-        Files.writeString(root.resolve("storage/pom.xml"), "");
+                Files.createDirectories(root.resolve("core/storage/src/main/java"))
+                        .resolve("Store.java"),
+                "class Store {}");
+        Files.writeString(root.resolve("core/storage/pom.xml"), "");
         beUnbuilt();
         launch(Map.of("MAVEN_HOME", directory.resolve("maven").toString()), "get", "key");
         FileTime built = Files.getLastModifiedTime(root.resolve("target/launcher/current"));
@@ -656,7 +661,7 @@ class LauncherTest {
     void anInstalledProgramStartsWithItsOwnRuntimeAlsoByALink() throws Exception {
         Path installed = Files.createDirectories(directory.resolve("opt/varve 1"));
         Path launcher = Files.createDirectory(installed.resolve("bin")).resolve("varve");
-        Files.copy(Path.of("..", "packaging", "varve"), launcher);
+        Files.copy(Checkout.file("packaging/varve"), launcher);
         Files.writeString(installed.resolve("classpath"), "a.jar\nb.jar\n");
         Path java = Files.createDirectories(installed.resolve("runtime/bin")).resolve("java");
         Files.writeString(java, "#!/bin/sh\nprintf '%s\\n' installed \"$@\"\n");

@@ -2,6 +2,7 @@ package dev.varve.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,8 +31,8 @@ class LauncherToolsTest {
     @BeforeEach
     void cloneOntoAnEmptySystem() throws IOException {
         system = system.toRealPath(); // On macOS it lies behind a symbolic link.
-        write("clone/varve", Files.readString(Path.of("..", "varve")));
-        String installed = Files.readString(Path.of("..", "packaging", "varve"));
+        write("clone/varve", Files.readString(Checkout.file("varve")));
+        String installed = Files.readString(Checkout.file("packaging/varve"));
         write("clone/packaging/varve", installed.replaceAll("(?m)^ +(?=/)", "'" + system + "'"));
         Path bin = system.resolve("usr/bin");
         for (String tool : List.of("readlink", "sed", "mkdir", "ln", "rm", "date")) {

@@ -12,6 +12,7 @@ import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Checkout;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -37,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(400)
 class LostShardPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/restore-shards.md");
+    private static final Path PAGE = Checkout.file("docs/operations/restore-shards.md");
 
     @TempDir
     private Path directory;

@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -24,7 +25,7 @@ import java.util.stream.Collectors;
  */
 final class Machines implements AutoCloseable {
 
-    static final Path NETWORK_PAGE = Path.of("../docs/operations/network.md");
+    static final Path NETWORK_PAGE = Checkout.file("docs/operations/network.md");
 
     private final Path directory;
     private final List<Process> processes = new ArrayList<>();

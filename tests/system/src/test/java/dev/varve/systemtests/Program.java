@@ -1,5 +1,6 @@
 package dev.varve.systemtests;
 
+import dev.varve.testkit.Checkout;
 import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -72,7 +73,7 @@ public final class Program {
      */
     static String launcher() {
         String given = System.getenv().getOrDefault("VARVE", "");
-        return Path.of("..")
+        return Checkout.ROOT
                 .resolve(given.isEmpty() ? "varve" : given)
                 .toAbsolutePath()
                 .normalize()

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.Console;
 import dev.varve.cli.Main;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.MissingTool;
 import dev.varve.testkit.network.FreePort;
 import java.io.ByteArrayOutputStream;
@@ -35,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(900)
 class RedisPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/redis.md");
+    private static final Path PAGE = Checkout.file("docs/operations/redis.md");
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
 
     private final List<Process> processes = new ArrayList<>();

@@ -10,6 +10,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.network.FreePort;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -52,7 +53,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(900)
 class RestoreShardsPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/restore-shards.md");
+    private static final Path PAGE = Checkout.file("docs/operations/restore-shards.md");
     private static final String TIME = "2026-12-23T10:00:00Z";
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
     private static final List<String> OLD = List.of("n1", "n2", "n3");

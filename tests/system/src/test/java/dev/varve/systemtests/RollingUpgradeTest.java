@@ -71,7 +71,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>With {@code -Dvarve.upgrade.level=N}, the first node holds the old cluster at that level until it is upgraded. The
  * level must then rise to 9 under the load, while the two other nodes are old.
  *
- * <p>With {@code -Dvarve.upgrade.shards=true}, the old cluster enables shards under the load, and splits them inside
+ * <p>With {@code -Dvarve.shards=true}, the old cluster enables shards under the load, and splits them inside
  * the keys of writers and queues. No subscriber may lose its connection by that. Each restarted node also leads a
  * shard. Mixed versions split further shards, and merge some under an old and under an upgraded leader of the root.
  * The old {@code backup run} archives the upgrade and the way back, and holds the level until the present one continues
@@ -93,7 +93,7 @@ class RollingUpgradeTest {
     /** The lowest level at which the older version takes the commands of the queues. */
     private static final int QUEUES_LEVEL = 5;
 
-    private static final boolean SHARDS = Boolean.getBoolean("varve.upgrade.shards");
+    private static final boolean SHARDS = Boolean.getBoolean("varve.shards");
     private static final List<String> BOUNDARIES =
             List.of("app/java-n2/c", "@redis-db/3/jobs/n1/e", "app/redis-n3/c", "@redis-db/3/jobs/n3/p");
 

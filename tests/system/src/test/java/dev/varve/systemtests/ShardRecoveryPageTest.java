@@ -11,6 +11,7 @@ import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.network.FreePort;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -40,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(400)
 class ShardRecoveryPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/shard-troubles.md");
+    private static final Path PAGE = Checkout.file("docs/operations/shard-troubles.md");
     private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "tomato");
     private static final List<String> LOST = List.of("n1", "n2");
 

@@ -9,6 +9,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Checkout;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -44,7 +45,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 class ShardTroublesPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/shard-troubles.md");
+    private static final Path PAGE = Checkout.file("docs/operations/shard-troubles.md");
     private static final List<String> NODES = List.of("n1", "n2", "n3", "n4");
 
     /** A copy of {@link #LARGE_VALUES} takes a minute and a half, and one of an empty shard a moment. */

@@ -10,6 +10,7 @@ import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Checkout;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -41,8 +42,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.SAME_THREAD)
 class ShardsPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/shards.md");
-    private static final Path BACKUPS = Path.of("../docs/operations/restore-shards.md");
+    private static final Path PAGE = Checkout.file("docs/operations/shards.md");
+    private static final Path BACKUPS = Checkout.file("docs/operations/restore-shards.md");
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
     private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "orange", "plum", "tomato");
 

@@ -13,7 +13,7 @@ import java.util.List;
 public final class GoldenFile {
 
     private static final Path DIRECTORY = Path.of("src/test/resources/golden");
-    private static final Path REFERENCE = Path.of("../docs/reference");
+    private static final Path REFERENCE = Checkout.file("docs/reference");
 
     private GoldenFile() {}
 
@@ -49,7 +49,7 @@ public final class GoldenFile {
                     docs/reference/%s is out of date. Line %d should be:
                     %s
                     Do not edit the page. Generate it again:
-                    mvn test -pl cli -am -Dtest='*ReferenceTest' -Dgolden.rewrite=true \
+                    mvn test -pl program/cli -am -Dtest='*ReferenceTest' -Dgolden.rewrite=true \
                     -Dsurefire.failIfNoSpecifiedTests=false""".formatted(name, line + 1, line < wanted.size() ? wanted.get(line) : "(the end)"));
         }
     }

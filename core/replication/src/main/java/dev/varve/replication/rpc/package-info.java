@@ -16,7 +16,7 @@
  * </ol>
  *
  * <p>Some messages use the transport directly, and stay callbacks. Most are on the path of each request: writes, locks
- * and two-phase commit, ReadIndex rounds, statuses, joining and checkpoints. {@code Rules} in {@code system-tests}
+ * and two-phase commit, ReadIndex rounds, statuses, joining and checkpoints. {@code Rules} in {@code tests/system}
  * lists their classes.
  */
 @NullMarked

@@ -2,10 +2,10 @@ package dev.varve.replication.messages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.NavigableMap;
@@ -34,7 +34,7 @@ class MessageIdsTest {
 
     @Test
     void oneTableOfTheFormatsHasEveryNumber() throws IOException, IllegalAccessException {
-        String page = Files.readString(Path.of("../docs/formats/raft-messages.md"));
+        String page = Files.readString(Checkout.file("docs/formats/raft-messages.md"));
         int start = page.indexOf("\n### Numbers\n");
         List<String> rows = Pattern.compile("(?m)^\\| (\\d+) \\| (\\S+) \\|")
                 .matcher(page.substring(start, page.indexOf("\n#", start + 1)))

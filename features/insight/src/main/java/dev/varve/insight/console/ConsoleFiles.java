@@ -47,7 +47,7 @@ public final class ConsoleFiles {
             case "uplot/uPlot.js" -> uplotModule();
             case "uplot/uPlot.min.css" -> uplot("dist/uPlot.min.css");
             case "uplot/LICENSE" -> uplot("LICENSE");
-            default -> OWN_NAME.matcher(name).matches() ? resource("dev/varve/console/" + name) : null;
+            default -> OWN_NAME.matcher(name).matches() ? resource("dev/varve/insight/console/" + name) : null;
         };
         String extension = name.substring(name.lastIndexOf('.') + 1);
         return bytes == null

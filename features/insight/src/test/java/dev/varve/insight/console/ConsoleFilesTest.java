@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ConsoleFilesTest {
 
-    private static final Path SOURCES = Path.of("src/main/resources/dev/varve/console");
+    private static final Path SOURCES = Path.of("src/main/resources/dev/varve/insight/console");
 
     /** The names of all files for the browser. Declarations of types are only for the type checker. */
     private static List<String> ownNames() throws IOException {

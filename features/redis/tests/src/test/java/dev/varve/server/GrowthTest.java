@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.GrowthRows.Row;
 import dev.varve.storage.StoreOptions;
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,7 +33,7 @@ class GrowthTest {
     /** A rank may lie anywhere in its bucket, and a cursor reads ahead. */
     private static final int CHANCE_ROWS = 600;
 
-    private static final Path REFERENCE = Path.of("../docs/reference/redis-types.md");
+    private static final Path REFERENCE = Checkout.file("docs/reference/redis-types.md");
 
     @Test
     void everyCommandHasARow() {

@@ -6,13 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Console;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Checkout;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -22,7 +22,7 @@ class InterruptibleTest {
 
     @Test
     void aServiceUsesMostOfTheTimeThatItsPackagingGivesIt() throws IOException {
-        assertThat(Files.readString(Path.of("..", "packaging", "helm", "varve", "templates", "backup.yaml")))
+        assertThat(Files.readString(Checkout.file("packaging/helm/varve/templates/backup.yaml")))
                 .contains("terminationGracePeriodSeconds: " + (Interruptible.SERVICE_CLEANUP_SECONDS + 10));
     }
 

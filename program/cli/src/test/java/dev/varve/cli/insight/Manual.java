@@ -1,8 +1,8 @@
 package dev.varve.cli.insight;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 
 /** The reference of the command line, whose examples the tests compare with real output. */
 final class Manual {
@@ -10,6 +10,6 @@ final class Manual {
     private Manual() {}
 
     static String text() throws IOException {
-        return Files.readString(Path.of("..", "docs", "reference", "cli.md"));
+        return Files.readString(Checkout.file("docs/reference/cli.md"));
     }
 }

@@ -18,6 +18,7 @@ import dev.varve.protocol.ReplicaComparison;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import dev.varve.storage.Health;
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.SimulatedClock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -83,7 +84,7 @@ public class ChecksTest {
 
     private static String manual() {
         try {
-            return Files.readString(Path.of("../docs/operations/doctor.md"));
+            return Files.readString(Checkout.file("docs/operations/doctor.md"));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -157,7 +158,7 @@ public class ChecksTest {
                 .getFirst();
         assertThat(slow.remedy()).contains("send readers to other nodes");
         assertThat(manual().replaceAll("\\s+", " ")).contains(slow.remedy());
-        assertThat(Files.readString(Path.of("../docs/reference/cli.md"))).contains(slow.message());
+        assertThat(Files.readString(Checkout.file("docs/reference/cli.md"))).contains(slow.message());
     }
 
     @Test

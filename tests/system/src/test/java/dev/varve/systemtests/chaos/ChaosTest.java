@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * <p>Three {@link Workload}s run beside these clients: scans and counts ({@link Seats}), {@code WATCH} of missing keys
  * ({@link Vacancies}), and pipelines beside a watch, which must agree with real time ({@link Journal}).
  *
- * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes. An operator enables, splits, merges and moves shards
+ * <p>With {@code -Dvarve.shards=true} there are five nodes. An operator enables, splits, merges and moves shards
  * and drains nodes, while the balancer runs with waits of seconds. The boundaries lie inside the groups of keys, and
  * the revision of a read must be in order only for its keys. Further clients span shards with {@link WriterLists},
  * which must be serializable, and with {@link Accounts}, which must keep their sum, also in {@link Restores}. Further
@@ -83,7 +83,7 @@ class ChaosTest {
         }
         long seed = Seeds.fresh();
         Integer minutes = Integer.getInteger("varve.chaos.minutes");
-        boolean shards = Boolean.getBoolean("varve.chaos.shards");
+        boolean shards = Boolean.getBoolean("varve.shards");
         Duration length = minutes != null
                 ? Duration.ofMinutes(minutes)
                 : Duration.ofSeconds(shards ? SECONDS_WITH_SHARDS : SECONDS);
@@ -104,7 +104,7 @@ class ChaosTest {
         assertThat(chaos.findings())
                 .as(
                         "The history, the logs and the data are in %s. Repeat the run with -Dvarve.seed=%d; judge the history again with%n"
-                                + "  mvn -B -ntp -pl system-tests -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=ChaosTest"
+                                + "  mvn -B -ntp -pl tests/system -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=ChaosTest"
                                 + " -Dvarve.chaos.history=%s",
                         directory, seed, chaos.history())
                 .isEmpty();

@@ -35,9 +35,9 @@ import org.junit.jupiter.api.io.TempDir;
  * <ul>
  *   <li>{@code -Dvarve.flood.rows=REGEX} takes the rows that begin with a match, and {@code .} takes all. The mixes are
  *       the rows "mix 1" to "mix 20"; they depend on the seed.
- *   <li>{@code -Dvarve.flood.part=2/3} takes the second of three parts of these rows.
+ *   <li>{@code -Dvarve.part=2/3} takes the second of three parts of these rows.
  *   <li>{@code -Dvarve.flood.memory=256} sets the memory of each node in MiB.
- *   <li>{@code -Dvarve.flood.shards} takes three nodes with shards, whose leaders are paused and which merge.
+ *   <li>{@code -Dvarve.shards} takes three nodes with shards, whose leaders are paused and which merge.
  * </ul>
  */
 @Tag("proof")
@@ -51,10 +51,9 @@ class FloodTest {
 
     private static final String FIXED_ROWS = "hget .key|hset |publish|lpop .key$|set .*ifeq|xread block|PUT /put";
     private static final Pattern ROWS = Pattern.compile(System.getProperty("varve.flood.rows", FIXED_ROWS));
-    private static final String[] PART =
-            System.getProperty("varve.flood.part", "1/1").split("/", 2);
+    private static final String[] PART = System.getProperty("varve.part", "1/1").split("/", 2);
     private static final int MEBIBYTES = Integer.getInteger("varve.flood.memory", 512);
-    private static final boolean SHARDS = Boolean.getBoolean("varve.flood.shards");
+    private static final boolean SHARDS = Boolean.getBoolean("varve.shards");
 
     private static final List<Row> SMALL_REQUESTS = List.of(
             new Row(Row.Need.WRITE, "set $key $value", null),

@@ -21,8 +21,8 @@ import java.util.regex.Pattern;
  */
 final class ShardLayout {
 
-    /** With {@code -Dvarve.requests.shards}, the tests run on a cluster with shards. */
-    static final boolean IS_WANTED = Boolean.getBoolean("varve.requests.shards");
+    /** With {@code -Dvarve.shards}, the tests run on a cluster with shards. */
+    static final boolean IS_WANTED = Boolean.getBoolean("varve.shards");
 
     static final List<String> NAMES = List.of("n1", "n2", "n3", "n4");
 

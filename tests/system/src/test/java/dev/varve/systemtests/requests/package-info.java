@@ -3,7 +3,7 @@
  * and in a flood. They share the table {@link dev.varve.systemtests.requests.Requests}, which must have a row for
  * each entry of the server's own tables.
  *
- * <p>With {@code -Dvarve.requests.shards} they run on a cluster with shards, whose boundaries lie inside their keys.
+ * <p>With {@code -Dvarve.shards} they run on a cluster with shards, whose boundaries lie inside their keys.
  * {@code -Dvarve.rows.only=REGEX} takes the rows that begin with a match.
  *
  * <p>{@code -Dvarve.requests.split=N} divides the rows between a run with shards and one without: the first gets one in
