@@ -140,7 +140,7 @@ final class KeyLooks {
 
     /** Returns whether there are shards. Otherwise each look ends within its call, and is never repeated. */
     boolean mayBeRemote() {
-        return logs.ranges() instanceof ShardLogs;
+        return logs.ranges() instanceof RemoteRanges;
     }
 
     /** Runs a quick task after a delay, if looks {@link #mayBeRemote}. */
