@@ -11,18 +11,12 @@ module dev.varve.sequencer {
     exports dev.varve.sequencer.copy;
     exports dev.varve.sequencer.events;
     exports dev.varve.sequencer.failures to
-            dev.varve.backupserver,
             dev.varve.cli,
             dev.varve.http,
-            dev.varve.insight,
-            dev.varve.quotas,
             dev.varve.redis,
-            dev.varve.redisserver,
             dev.varve.replication,
-            dev.varve.server,
             dev.varve.service,
-            dev.varve.sharding,
-            dev.varve.shardserver;
+            dev.varve.sharding;
     exports dev.varve.sequencer.functions;
     exports dev.varve.sequencer.operations;
     exports dev.varve.sequencer.quotas;

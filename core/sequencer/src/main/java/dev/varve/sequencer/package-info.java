@@ -2,10 +2,10 @@
  * Decides writes in one order, each against the state that the writes before it leave, committed or not.
  *
  * <p>A {@link dev.varve.sequencer.Command} has conditions, plain changes and operations;
- * {@link dev.varve.sequencer.Write} builds one. {@link dev.varve.sequencer.WriteSequencer} decides it against the applied
- * state ({@link dev.varve.sequencer.StateReader}) and its own uncommitted writes, and sends the resulting puts and
- * deletes to the log ({@link dev.varve.sequencer.Proposer}). {@link dev.varve.sequencer.LocalSequencer} does that for a
- * store without a cluster:
+ * {@link dev.varve.sequencer.Write} builds one. {@link dev.varve.sequencer.WriteSequencer} decides it against the
+ * applied state ({@link dev.varve.sequencer.StateReader}) and its own uncommitted writes, and sends the resulting puts
+ * and deletes to the log ({@link dev.varve.sequencer.Proposer}). {@link dev.varve.sequencer.LocalSequencer} does that
+ * for a store without a cluster:
  *
  * {@snippet class=dev.varve.sequencer.ManualExamples region=submit :
  * Write write = new Write().ifAbsent(key).put(key, value).increment(counter, 1);
@@ -23,6 +23,19 @@
  *     }
  * }
  * }
+ *
+ * <p>The classes form these groups. Each begins with the one to read first.
+ *
+ * <ul>
+ *   <li><b>A put:</b> {@code WriteSequencer}, {@code PendingCommand}, {@code Admission}, {@code Decider}, {@code
+ *       Overlay}, {@code Outbox}. A plain put needs no other group.
+ *   <li><b>Conditions and operations:</b> {@code Run}, {@code WriteView}, {@code PriorState}, {@code SlowRuns}, {@code
+ *       WaitingCommands}, {@code KeyClaims}.
+ *   <li><b>Expiry:</b> {@code KeyExpiry}, {@code ExpiryTime}, {@code DueKeys}, {@code EndKeys}, {@code OverdueKeys}.
+ *   <li><b>Large writes:</b> {@code PieceWriter}, {@code UploadStep}, {@code RowSweeper}, {@code ValueMemory}.
+ *   <li><b>Repeated requests:</b> {@code RequestTable}, {@code RequestId}, {@code RequestRecord}.
+ *   <li><b>Rights and quotas:</b> {@code CommandRights}, {@code UserBarrier}, {@code QuotaGate}, {@code EvictKeys}.
+ * </ul>
  *
  * <p>Each shard has its own sequencer, and plugs into it by {@link dev.varve.sequencer.ShardHooks}. A store without
  * shards has no hooks, and its commands have no {@link dev.varve.sequencer.Role}.

@@ -1,10 +1,6 @@
 /**
- * A server process: its options, its start and shutdown, and its certificates.
- *
- * <p>{@link dev.varve.http.CoreServer} starts and stops everything in order. Its {@link dev.varve.http.Node} opens
- * the ports, assembles the services behind them, and calls each {@link dev.varve.http.Feature}. {@link
- * dev.varve.server.VarveServer} gives it the five features. {@code StartupChecks} checks addresses, and explains why a
- * start has failed.
+ * The whole server. {@link dev.varve.server.VarveServer} gives the core its list of features. {@code WarmUp} then gets
+ * the code of requests compiled, by sending the {@code SampleLoad} to a second server in the same process.
  */
 @NullMarked
 package dev.varve.server;

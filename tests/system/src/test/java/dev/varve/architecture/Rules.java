@@ -333,7 +333,8 @@ final class Rules {
                 .resideInAnyPackage(
                         packagesOf("replication"),
                         packagesOf("sharding"),
-                        packagesOf("shardserver"),
+                        packagesOf("shardserver.reads"),
+                        packagesOf("shardserver.feeds"),
                         packagesOf("service"),
                         packagesOf("quotas"),
                         packagesOf("backupserver"),

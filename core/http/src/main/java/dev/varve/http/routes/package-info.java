@@ -12,7 +12,8 @@
  * which produces the next piece when the client has received the last one. {@code AnswerWriter} chooses the status
  * and the headers of each answer, and {@code HeadWriter} encodes them.
  *
- * <p><b>A new route</b> is one entry in a list of endpoints, with a parser that returns its handler:
+ * <p><b>A new route</b> is one entry in a list of endpoints, of the core or of a feature. Its parser returns the
+ * handler:
  *
  * {@snippet class=dev.varve.http.routes.ManualExamples region=route :
  * Endpoint echo = Endpoint.read("/v1/echo", Permission.READ, OperationKind.READ, parameters -> {

@@ -23,7 +23,8 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * How many durable puts a second three members in one process manage, on the real disk. A measurement, not a check of a
  * figure:
- * {@code mvn test -pl core/replication -am -Dtest=ReplicationThroughputTest -Dvarve.test.jvm="-Xmx1g -Dvarve.measure=10"}.
+ * {@code mvn test -pl core/replication -am -Dtest=ReplicationThroughputTest -Dvarve.test.jvm="-Xmx1g
+ * -Dvarve.measure=10"}.
  */
 @EnabledIfSystemProperty(named = "varve.measure", matches = "\\d+")
 class ReplicationThroughputTest {

@@ -40,7 +40,9 @@ public final class ClusterAdmin {
     /** Compares the replicas of the groups beside the root. The defaults describe a cluster without such groups. */
     public interface FurtherComparisons {
 
-        /** Starts to compare each group. One that cannot be compared counts as not equal. Fails only at the deadline. */
+        /**
+         * Starts to compare each group. One that cannot be compared counts as not equal. Fails only at the deadline.
+         */
         default CompletableFuture<Empty> compareAll(Tenant tenant, long deadlineNanos) {
             return CompletableFuture.completedFuture(Empty.EMPTY);
         }

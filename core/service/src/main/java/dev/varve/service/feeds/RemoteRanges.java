@@ -9,8 +9,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ranges whose replicas may lie on other nodes, and whose keys a write across ranges may have prepared. Shards implement
- * this, and other features send their own questions through it. Thread-safe.
+ * Ranges whose replicas may lie on other nodes, and whose keys a write across ranges may have prepared. Shards
+ * implement this, and other features send their own questions through it. Thread-safe.
  */
 public interface RemoteRanges extends RangeLogs {
 

@@ -4,6 +4,8 @@
  * <p>{@link dev.varve.backupserver.BackupService} grants holds, sends their files and the entries of the log, and
  * keeps the progress that the command reports. Files and entries are {@link dev.varve.backupserver.BackupBody}s,
  * which a protocol sends piece by piece.
+ *
+ * <p>{@link dev.varve.backupserver.BackupFeature} plugs that into a node, with the metrics and checks of backups.
  */
 @NullMarked
 package dev.varve.backupserver;

@@ -1,10 +1,9 @@
 /**
  * Takes each request for keys to the shards that have them: to a replica on this node or another one, or to several.
  *
- * <p>{@link dev.varve.shardserver.reads.ShardedRanges} is the entry, as the {@link dev.varve.service.keys.RangeMap} of a
- * cluster with shards. A write goes to the router of {@code sharding}. The other classes read, and {@code ShardReads}
- * holds what all reads of a node share.
- * {@code docs/architecture-shards.md} explains the protocol. Read in this order:
+ * <p>{@link dev.varve.shardserver.reads.ShardedRanges} is the entry, as the {@link dev.varve.service.keys.RangeMap} of
+ * a cluster with shards. A write goes to the router of {@code sharding}. The other classes read, and {@code ShardReads}
+ * holds what all reads of a node share. {@code docs/architecture-shards.md} explains the protocol. Read in this order:
  *
  * <ol>
  *   <li><b>This node's replica.</b> {@code KeyReads} finds it for a {@code KeyQuestion}, and begins a {@code
