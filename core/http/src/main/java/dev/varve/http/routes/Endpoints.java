@@ -68,7 +68,7 @@ public final class Endpoints {
         all = Stream.of(
                         OriginalContract.ENDPOINTS,
                         KeyEndpoints.ENDPOINTS,
-                        KeysEndpoints.ENDPOINTS,
+                        RangeEndpoints.ENDPOINTS,
                         BatchEndpoint.ENDPOINTS,
                         WatchHandler.ENDPOINTS,
                         ClusterEndpoints.ENDPOINTS,

@@ -238,12 +238,12 @@ public final class RootRange implements RangeMap {
     @Override
     public void keys(Caller caller, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
         scan(caller, terms, reader, next -> next.keys(caller, after, terms, reader), reading -> {
-            List<KeyRange> ranges = KeysRead.readable(caller.current(), reader.ranges(), after);
+            List<KeyRange> ranges = KeyScanRead.readable(caller.current(), reader.ranges(), after);
             RootSnapshot root = new RootSnapshot(reading, ranges);
             pool.run(
                     caller.tenant(),
                     reading,
-                    new KeysRead(reading, reader, ranges, () -> root.begin().keys(), root::close, reader::end));
+                    new KeyScanRead(reading, reader, ranges, () -> root.begin().keys(), root::close, reader::end));
         });
     }
 

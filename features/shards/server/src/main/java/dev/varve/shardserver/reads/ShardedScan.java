@@ -6,7 +6,7 @@ import dev.varve.service.KeysReader;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.Reading;
 import dev.varve.service.ServiceException;
-import dev.varve.service.keys.KeysRead;
+import dev.varve.service.keys.KeyScanRead;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.List;
@@ -50,7 +50,7 @@ final class ShardedScan {
         while (true) {
             retries.requireTime();
             Caller checked = reading.caller.current();
-            List<List<KeyRange>> all = reads.cut(KeysRead.readable(checked, within, after));
+            List<List<KeyRange>> all = reads.cut(KeyScanRead.readable(checked, within, after));
             if (all.isEmpty()) {
                 return () -> reading.pool.run(checked.tenant(), reader, reader::end);
             }
@@ -61,7 +61,7 @@ final class ShardedScan {
                         checked, terms, taken, ShardSnapshot.Use.READ, ReplicaReads.NO_RAISE, snapshots);
                 if (checked.isCurrent()) {
                     ShardSnapshots opened = snapshots.handOver(terms.deadlineNanos());
-                    KeysRead pass = new KeysRead(
+                    KeyScanRead pass = new KeyScanRead(
                             reading,
                             reader,
                             opened.ranges(),
@@ -82,7 +82,7 @@ final class ShardedScan {
         return this::begin;
     }
 
-    private @Nullable Runnable step(KeysRead pass) {
+    private @Nullable Runnable step(KeyScanRead pass) {
         try {
             return pass.run();
         } catch (StoreException | ServiceException e) {

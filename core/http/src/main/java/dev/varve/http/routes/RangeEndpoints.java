@@ -41,10 +41,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The routes below {@code /v1} for the keys of a range. Its end is exclusive. */
-final class KeysEndpoints {
+final class RangeEndpoints {
 
     static final List<Endpoint> ENDPOINTS = List.of(
-            Endpoint.read(Routes.KEYS, Permission.READ, OperationKind.RANGE, KeysEndpoints::list)
+            Endpoint.read(Routes.KEYS, Permission.READ, OperationKind.RANGE, RangeEndpoints::list)
                     .only(
                             PREFIX,
                             PREFIX64,
@@ -67,7 +67,7 @@ final class KeysEndpoints {
                             READABLE_ONLY,
                             CONSISTENCY,
                             TIMEOUT),
-            Endpoint.write(Routes.KEYS, "DELETE", OperationKind.DELETE_RANGE, BodyRule.EMPTY, KeysEndpoints::delete)
+            Endpoint.write(Routes.KEYS, "DELETE", OperationKind.DELETE_RANGE, BodyRule.EMPTY, RangeEndpoints::delete)
                     .only(PREFIX, PREFIX64, START, START64, END, END64, ALL, DURABILITY, TIMEOUT));
 
     private static final KeyHandler.RangeAnswer COUNT = new KeyHandler.RangeAnswer(AnswerWriter.JSON, CountSource::new);
@@ -75,7 +75,7 @@ final class KeysEndpoints {
 
     private static final byte[] NOTHING = {};
 
-    private KeysEndpoints() {}
+    private RangeEndpoints() {}
 
     private static Endpoint.Handler list(Parameters parameters) {
         RangeQuery page = selection(parameters);

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Passes the keys of one moment to a reader. It gives its thread to other reads after some milliseconds, and ends at
  * its deadline.
  */
-public final class KeysRead implements ReadPool.Step {
+public final class KeyScanRead implements ReadPool.Step {
 
     private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -35,7 +35,7 @@ public final class KeysRead implements ReadPool.Step {
      * @param release runs when the read has ended, or has failed
      * @param atEnd returns the next step if the reader has taken all keys
      */
-    public KeysRead(
+    public KeyScanRead(
             Reading reading,
             KeysReader reader,
             List<KeyRange> ranges,
