@@ -10,6 +10,8 @@
  * service.write(caller, create, new WriteTerms(null, null, deadlineNanos), outcome);
  * }
  *
+ * <p>To read several named keys at one moment, pass an {@code Operation.Get} for each to {@code KeyValueService.read}.
+ *
  * <p>The service alone knows which replicas have the keys, how new a read must be, which reads may wait for the disk,
  * and that a damaged key is read from another replica. Every failure is a {@link dev.varve.service.ServiceException};
  * each protocol has its own form for them. {@link dev.varve.service.admin} has the tasks of operators.

@@ -6,6 +6,9 @@
  * head. For each route, the table of {@code Endpoints} defines the parser of its parameters, the use of the body, and
  * the handler.
  *
+ * <p>{@code KeyEndpoints} has the routes of one key, and {@code RangeEndpoints} those of ranges. {@code
+ * OriginalContract} has the short routes, such as {@code /put}. {@code PutHandler} takes each put.
+ *
  * <p>A handler calls {@link dev.varve.service}, which defines what a client can ask. A <em>write</em> becomes an
  * {@code Exchange}, which receives the outcome when the write is on the disk. The {@code KeyHandler} answers a
  * <em>read</em> immediately if the value is in memory. It answers a <em>range</em> through an {@code AnswerStream},

@@ -12,7 +12,7 @@
  *       writes the row.
  * </ol>
  *
- * <p>In the package {@code node}, {@code HostedReplica} copies the level from the root to a shard.
+ * <p>In the feature of shards, {@code HostedReplica} copies the level from the root to a shard.
  */
 @NullMarked
 package dev.varve.replication.levels;

@@ -6,7 +6,8 @@
  *
  * <ul>
  * <li>{@link dev.varve.storage.log.LogWriter} appends to the last segment and fsyncs it.
- * <li>{@link dev.varve.storage.log.GroupCommit} lets many writers share an fsync.
+ * <li>{@link dev.varve.storage.log.GroupCommit} lets many writers share an fsync. In a cluster, {@code RaftProposer}
+ *     groups the writes instead, and {@code VarveLogStorage} appends them.
  * <li>{@link dev.varve.storage.log.SegmentAllocator} keeps a spare segment ready.
  * <li>{@link dev.varve.storage.log.LogSpace} tells how much more fits on the disk.
  * <li>{@link dev.varve.storage.log.LogScanner} reads a segment record by record.
