@@ -22,6 +22,7 @@ import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -160,7 +161,16 @@ public final class Flusher implements AutoCloseable {
 
     /** Waits until the memtables that are frozen now have been flushed. Does not wait for later ones. */
     public void awaitFrozenSoFar() throws IOException {
-        awaitNone(versions.current().frozen()::contains);
+        List<Version.Frozen> awaited = new ArrayList<>(versions.current().frozen());
+        lock.lock();
+        try {
+            if (flushing != null) { // It leaves the version before its flush has ended.
+                awaited.add(flushing);
+            }
+        } finally {
+            lock.unlock();
+        }
+        awaitNone(awaited::contains);
     }
 
     private void awaitNone(Predicate<Version.Frozen> awaited) throws IOException {
