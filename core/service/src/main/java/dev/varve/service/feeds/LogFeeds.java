@@ -129,6 +129,14 @@ public final class LogFeeds implements AutoCloseable {
         }
     }
 
+    /** Replaces a feed by one that begins after an earlier revision. The log is kept meanwhile. */
+    public void reopen(LogFeed feed, long position) {
+        LogFeed earlier = logs.ranges().open(this, feed.range(), feed.keys(), position, 0, 0);
+        add(earlier);
+        earlier.refresh();
+        feed.close();
+    }
+
     public void add(LogFeed feed) {
         List<LogFeed> more = new ArrayList<>(all);
         more.add(feed);

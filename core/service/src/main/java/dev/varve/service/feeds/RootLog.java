@@ -126,12 +126,14 @@ final class RootLog implements RangeLogs {
 
     @Override
     public long applied() {
-        return store().revision();
+        long revision = store().revision();
+        return isReplaced() ? node.ranges().applied() : revision;
     }
 
     @Override
     public long answered() {
-        return store().revision();
+        long revision = store().revision();
+        return isReplaced() ? node.ranges().answered() : revision;
     }
 
     @Override

@@ -253,9 +253,7 @@ final class Backlog implements AutoCloseable {
     private void goBack(LogFeed root, List<Event> events) {
         position = root.revision() - 1;
         beginPreparing(List.of(part(root, root.revision(), events)), found.bytes());
-        feeds.add(Descriptor.ROOT, root.keys(), position);
-        feeds.all().forEach(LogFeed::refresh); // From now on, the new feed keeps the log.
-        root.close();
+        feeds.reopen(root, position);
     }
 
     private void beginPreparing(Collection<Part> parts, long bytes) {
