@@ -28,7 +28,9 @@ class ModulesTest {
     private static final List<Map.Entry<String, String>> USES = List.of(
             Map.entry("core/.*", "core/.*|libraries/protocol"),
             Map.entry("features/\\w+/tests", "program/server"),
-            Map.entry("features/backup/.*", "core/.*|libraries/(protocol|embedded)|features/shards/.*"),
+            // Only the tests of this library use shards, which the rule "backup library" checks.
+            Map.entry("features/backup/library", "core/(storage|sequencer)|libraries/.*|features/shards/sharding"),
+            Map.entry("features/backup/server", "core/.*|libraries/protocol|features/shards/.*"),
             Map.entry("features/.*", "core/.*|libraries/protocol"),
             Map.entry("libraries/(protocol|client)", "libraries/protocol"),
             Map.entry("libraries/.*", "core/(storage|sequencer)|libraries/embedded"),
@@ -86,6 +88,7 @@ class ModulesTest {
         "core/http, program/server",
         "features/redis/server, features/shards/server",
         "features/shards/server, features/backup/library",
+        "features/backup/library, core/http",
         "features/quotas, features/insight",
         "libraries/client, core/storage"
     })

@@ -107,6 +107,7 @@ final class Rules {
                 rules.put("layer " + layers.get(layer), layer(module, layers, layer));
             }
         });
+        rules.put("backup library", backupLibrary());
         rules.put("cycles", cycles());
         rules.put("protocols", protocols());
         rules.put("consensus engine", consensusEngine());
@@ -123,6 +124,16 @@ final class Rules {
         rules.put("calls between nodes", callsBetweenNodes());
         rules.put("timers", timers());
         return rules;
+    }
+
+    private static ArchRule backupLibrary() {
+        return noClasses()
+                .that()
+                .resideInAPackage(packagesOf("backup"))
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(packagesOf("sharding"), packagesOf("replication"))
+                .because("a program that backs up an embedded store needs no Raft");
     }
 
     private static ArchRule layer(String module, List<String> layers, int layer) {
@@ -333,13 +344,15 @@ final class Rules {
                 .resideInAnyPackage(
                         packagesOf("replication"),
                         packagesOf("sharding"),
-                        packagesOf("shardserver.reads"),
-                        packagesOf("shardserver.feeds"),
+                        packagesOf("shardserver"),
+                        packagesOf("insight.space"),
                         packagesOf("service"),
                         packagesOf("quotas"),
                         packagesOf("backupserver"),
                         packagesOf("redisserver.cluster"),
                         packagesOf("redisserver.waits"))
+                .and()
+                .haveSimpleNameNotEndingWith("Findings") // A check of doctor ends in real time.
                 .should()
                 .accessTargetWhere(calls(".*", "delayedExecutor|orTimeout|completeOnTimeout"))
                 .because("these timers bypass the Ticker; a task waits with a Deadline");

@@ -1,6 +1,7 @@
 package dev.varve.testkit;
 
 import dev.varve.storage.io.Ticker;
+import java.nio.file.Path;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
@@ -88,7 +89,10 @@ public final class Seeds {
     }
 
     private static String command(Class<?> test, String method, long seed) {
-        String module = test.getPackageName().split("\\.", -1)[2]; // Behind dev.varve.
+        Path module = Checkout.ROOT
+                .toAbsolutePath()
+                .normalize()
+                .relativize(Path.of("").toAbsolutePath());
         return "mvn -B -ntp -pl " + module + " -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest="
                 + test.getSimpleName() + "#" + method + " -Dvarve.seed=" + seed;
     }
