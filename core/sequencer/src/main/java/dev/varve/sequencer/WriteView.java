@@ -114,6 +114,9 @@ final class WriteView extends LimitedView {
     /** The key that was created last, until it has had its event {@code new}. */
     private byte @Nullable [] created;
 
+    /** Whether any key was created. */
+    private boolean hasCreated;
+
     /** Null until the first scan. From then on it is notified of each changed key. */
     private @Nullable KeyScan scan;
 
@@ -140,7 +143,7 @@ final class WriteView extends LimitedView {
     /**
      * A changed key.
      *
-     * @param existed whether the key existed before the step
+     * @param existed whether the key existed before the step, or {@linkplain #noteExistence at some time} during it
      * @param formerMicros the deadline that it had in the store; 0 if it had none, or an indexed one
      * @param now null if the key is deleted. A collection is among the {@link #opened} ones, and may be empty
      * @param isLogged whether an earlier step has made the change. The other components then describe its result
@@ -478,6 +481,7 @@ final class WriteView extends LimitedView {
         }
         StoredValue now = value != null && hasPassed(value.deadlineMicros(), present) ? null : value;
         created = existed || value == null ? created : name.key;
+        hasCreated |= created != null;
         Change change = new Change(before.existed, before.formerMicros, now);
         keyBytes += set(name, change) ? StoreOptions.CHANGE_BYTES + name.key.length : 0;
         if (scan != null) {
@@ -779,6 +783,9 @@ final class WriteView extends LimitedView {
     @Override
     public void emit(KeyEvent event, byte[] key) {
         listsEvents |= event == KeyEvent.EVICTED; // An eviction is no "del", whatever the setting is.
+        if (hasCreated && state.level() >= ClusterLevel.VERSION_0_7) {
+            noteExistence(new HeldKey(key));
+        }
         if (!listsEvents) {
             return;
         }
@@ -796,6 +803,17 @@ final class WriteView extends LimitedView {
         }
         if (event.removes() && change != null && now(name, change) == null) {
             list(KeyEvent.DEL, key);
+        }
+    }
+
+    /**
+     * Notes that a command has left a new key behind. If the step deletes it again, the log gets that delete, which
+     * fails each {@link Condition.Unchanged} of the key. A command that computes an empty result in a key has no event.
+     */
+    private void noteExistence(HeldKey name) {
+        Change change = changes.get(name);
+        if (change != null && !change.existed && now(name, change) != null) {
+            changes.put(name, new Change(true, change.formerMicros, change.now));
         }
     }
 

@@ -167,7 +167,7 @@ public interface KeyView {
      */
     int publish(byte[] channel, byte[] message, boolean sharded, int database);
 
-    /** Returns whether {@link #emit} can have an effect, so that work which only serves events is worth doing. */
+    /** Returns whether {@link #emit} can list an event, so that work which only serves events is worth doing. */
     default boolean hasEvents() {
         return false;
     }
@@ -175,7 +175,7 @@ public interface KeyView {
     /**
      * Adds a keyspace event to the write, if its class is on. Call it after the change, and before another key is
      * created. The view adds {@code new} for a key that was created, and {@code del} for one that has lost its last
-     * member.
+     * member. A command that creates a key must call this whatever the setting is, since {@code WATCH} depends on it.
      */
     default void emit(KeyEvent event, byte[] key) {}
 

@@ -58,9 +58,7 @@ public final class Call extends Arguments {
 
     /** Adds a keyspace event of the key that an argument names; see {@link KeyView#emit}. */
     void emit(KeyEvent event, int index) {
-        if (view.hasEvents()) {
-            view.emit(event, key(index));
-        }
+        view.emit(event, key(index));
     }
 
     /** Adds an event of the first key if so many members have changed, and that is not 0. Returns the number. */

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -28,6 +29,21 @@ class WatchedKeysTest {
             "SET q 1|PEXPIREAT q 1",
             "SET q 1|FLUSHDB");
 
+    /** Such changes within one write. */
+    private static final List<String> BRIEF_VISITS = List.of(
+            "MULTI|SET q 1|DEL q|EXEC",
+            "MULTI|RPUSH q job|LPOP q|EXEC",
+            "MULTI|SADD q 1|SREM q 1|SINTERSTORE q none|EXEC",
+            "MULTI|MSET b 1 q 1|DEL b q|EXEC",
+            "MULTI|INCR b|RENAME b q|RENAME q b|EXEC",
+            "MULTI|HSET q f 1|PEXPIREAT q 1|EXEC",
+            "EVAL redis.call('zadd','q',1,'job');redis.call('zpopmin','q') 0");
+
+    /** Commands that leave the missing key {@code q} alone. */
+    private static final String NO_VISIT = "MULTI|SET b x|DEL q|LPOP q|SINTERSTORE q none|ZUNIONSTORE q 1 none"
+            + "|ZADD q XX 1 job|SADD s 1|SDIFFSTORE q s s|ZDIFFSTORE q 2 s s|ZINTERSTORE q 2 s none|SORT none STORE q"
+            + "|DEL s|EXEC";
+
     @TempDir
     private Path directory;
 
@@ -45,13 +61,14 @@ class WatchedKeysTest {
     }
 
     private static void checkChanges(RedisSocket client, RedisSocket other) throws IOException {
-        for (String visit : VISITS) {
+        for (String visit :
+                Stream.concat(BRIEF_VISITS.stream(), VISITS.stream()).toList()) {
             run(client, "WATCH a q");
             run(other, visit);
             assertThat(commits(client)).as(visit).isFalse();
 
             run(client, "WATCH a q");
-            run(other, "MSET a1 1 q1 1|DEL a1 q1 q|SELECT 1|SET q 1|FLUSHDB|SELECT 0");
+            run(other, "MSET a1 1 q1 1|DEL a1 q1 q|SELECT 1|SET q 1|FLUSHDB|SELECT 0|" + NO_VISIT);
             assertThat(commits(client)).as("after " + visit).isTrue();
         }
         for (String edit : List.of("HSET q f 2", "HDEL q g", "EXPIRE q 1000", "PERSIST q", "DEL q")) {
@@ -84,6 +101,22 @@ class WatchedKeysTest {
                 RedisSocket client = connect(server);
                 RedisSocket other = connect(server)) {
             checkChanges(client, other);
+        }
+    }
+
+    @Test
+    void aKeyThatOneWriteCreatesAndDeletesHasOneDelEvent() throws IOException {
+        try (VarveServer server = startServer();
+                RedisSocket subscriber = connect(server);
+                RedisSocket other = connect(server)) {
+            run(subscriber, "SUBSCRIBE __keyevent@0__:del");
+            for (String setting : List.of("xKE", "KEA")) {
+                run(other, "CONFIG SET notify-keyspace-events " + setting);
+                run(other, "MULTI|SINTERSTORE never none|RPUSH brief 1|LPOP brief|EXEC|SET last 1|DEL last");
+
+                assertThat(subscriber.reply()).contains("brief");
+                assertThat(subscriber.reply()).contains("last");
+            }
         }
     }
 
