@@ -89,7 +89,7 @@ final class Overlay {
         HeldKey held = named(key);
         ArrayDeque<PendingCommand> queue = held == null ? null : held.queue;
         boolean owned =
-                command.waiting && ((queue != null && queue.peekFirst() == command) || contains(command.ranges, key));
+                command.waiting && ((queue != null && queue.peekFirst() == command) || hasInRanges(command, key));
         if (!owned && (!passes(command, queue, key) || isClaimedByOther(command, key))) {
             return false;
         }
@@ -113,7 +113,7 @@ final class Overlay {
     /** Returns whether a command may go ahead of all that are queued on a key, or wait for a range with it. */
     private boolean passes(PendingCommand command, @Nullable ArrayDeque<PendingCommand> queue, HeldKey key) {
         for (PendingCommand other : withRanges) {
-            if (contains(other.ranges, key) && !waitsForClaims(other, command) && !waitsFor(other, command)) {
+            if (hasInRanges(other, key) && !waitsForClaims(other, command) && !waitsFor(other, command)) {
                 return false;
             }
         }
@@ -197,6 +197,10 @@ final class Overlay {
                 }
             }
         }
+    }
+
+    private static boolean hasInRanges(PendingCommand command, HeldKey key) {
+        return !command.ranges.isEmpty() && !key.isRow() && command.rangeSet().contains(key.key);
     }
 
     private static boolean contains(List<KeyRange> ranges, HeldKey key) {
@@ -363,19 +367,19 @@ final class Overlay {
             }
         }
         return !rangesAhead(command, named).isEmpty()
-                || !waitingIn(command.ranges).isEmpty()
+                || !waitingIn(command).isEmpty()
                 || !claimantsAhead(command, named).isEmpty();
     }
 
     /**
-     * Returns the keys in the given ranges on which commands wait. Scans all keys of the overlay, because commands with
-     * ranges are rare.
+     * Returns the keys in the ranges of a command on which commands wait. Scans all keys of the overlay, because
+     * commands with ranges are rare.
      */
-    private List<HeldKey> waitingIn(List<KeyRange> ranges) {
-        if (ranges.isEmpty()) {
+    private List<HeldKey> waitingIn(PendingCommand command) {
+        if (command.ranges.isEmpty()) {
             return List.of();
         }
-        RangeSet union = new RangeSet(ranges);
+        RangeSet union = command.rangeSet();
         return keys.values().stream()
                 .filter(held -> held.queue != null && !held.isRow() && union.contains(held.key))
                 .toList();
@@ -390,7 +394,7 @@ final class Overlay {
         named.stream().filter(key -> !key.isRow()).forEach(key -> parts.add(KeyRange.closed(key.key, key.key)));
         RangeSet touched = new RangeSet(parts);
         return withRanges.stream()
-                .filter(other -> other.ranges.stream().anyMatch(touched::overlaps))
+                .filter(other -> other.rangeSet().overlaps(touched))
                 .toList();
     }
 
@@ -410,9 +414,8 @@ final class Overlay {
 
     /** Adds a scan, and returns the last other one whose ranges it meets; or null. */
     private @Nullable PendingCommand joinScans(PendingCommand command) {
-        RangeSet own = new RangeSet(command.ranges);
         PendingCommand last = scans.reversed().stream()
-                .filter(other -> other.ranges.stream().anyMatch(own::overlaps))
+                .filter(other -> other.rangeSet().overlaps(command.rangeSet()))
                 .findFirst()
                 .orElse(null);
         scans.add(command);
@@ -423,7 +426,7 @@ final class Overlay {
         List<HeldKey> named = command.keys();
         List<HeldKey> queuedOn = new ArrayList<>();
         named.forEach(key -> enqueue(command, key, queuedOn));
-        for (HeldKey held : waitingIn(command.ranges)) {
+        for (HeldKey held : waitingIn(command)) {
             enqueue(command, held, queuedOn);
         }
         for (PendingCommand other : rangesAhead(command, named)) {

@@ -89,6 +89,9 @@ public final class PendingCommand implements WriteCallback {
     /** The ranges that this command holds, to delete or to read them. They grow only between its runs. */
     List<KeyRange> ranges;
 
+    /** Their union; null until it is needed. */
+    private @Nullable RangeSet rangeSet;
+
     /** Those of them that it may delete. */
     List<KeyRange> deletable;
 
@@ -273,6 +276,16 @@ public final class PendingCommand implements WriteCallback {
         return ranges;
     }
 
+    /** Returns their union. A slow run may call this without the lock. */
+    RangeSet rangeSet() {
+        RangeSet union = rangeSet;
+        if (union == null) {
+            union = new RangeSet(ranges);
+            rangeSet = union;
+        }
+        return union;
+    }
+
     /** Returns how many runs were started. */
     public int runs() {
         return runs;
@@ -449,12 +462,14 @@ public final class PendingCommand implements WriteCallback {
     void use(KeyRange range) {
         deletable = Stream.concat(deletable.stream(), Stream.of(range)).toList();
         ranges = Stream.concat(ranges.stream(), Stream.of(range)).toList();
+        rangeSet = null;
     }
 
     /** Like {@link #use(KeyRange)}, for ranges that a stopped run has tried to read. */
     void claim(List<KeyRange> read) {
         claimStops++;
         ranges = Stream.concat(ranges.stream(), read.stream()).toList();
+        rangeSet = null;
     }
 
     /** Lets a slow run claim further keys. The {@link Overlay} ends the claims. */

@@ -143,8 +143,8 @@ final class PriorState extends RunMemory {
     /** The ranges that the run has tried to read although its command does not hold them. */
     List<KeyRange> wantedClaims = List.of();
 
-    /** The ranges of the command, once the run knows that they have no pending write. Null before that. */
-    private @Nullable RangeSet claimedRanges;
+    /** Whether the run knows that the ranges of the command have no pending write. */
+    private boolean hasClaimed;
 
     /** The keys that the run replaces or deletes after their deadline, or null. */
     @Nullable
@@ -331,7 +331,7 @@ final class PriorState extends RunMemory {
      * applied state of these ranges is then the state before the command, and no other command changes it.
      */
     void claim(List<KeyRange> ranges) {
-        RangeSet held = claimedRanges == null ? new RangeSet(command.ranges) : claimedRanges;
+        RangeSet held = command.rangeSet();
         if (!ranges.stream().allMatch(held::encloses)) {
             wantedClaims = command.claimStops < ScanLimit.EXACT_CLAIMS_MAX
                     ? ranges
@@ -339,12 +339,12 @@ final class PriorState extends RunMemory {
             throw stop(Wait.TURN);
         }
         needThread();
-        PendingCommand write = claimedRanges == null ? host.lastWriteIn(held) : null;
+        PendingCommand write = hasClaimed ? null : host.lastWriteIn(held);
         if (write != null) { // The overlay does not keep its keys in order.
             basis = PendingCommand.later(basis, write);
             throw stop(Wait.COMMIT);
         }
-        claimedRanges = held;
+        hasClaimed = true;
     }
 
     /** Notes that the run replaces or deletes a key. */
@@ -710,7 +710,7 @@ final class PriorState extends RunMemory {
 
     @Override
     public long countUnchanged(List<UnchangedSince> questions) {
-        return questions.stream().takeWhile(new UnchangedCheck(this)::holds).count();
+        return new UnchangedCheck(this).countUnchanged(questions);
     }
 
     /**

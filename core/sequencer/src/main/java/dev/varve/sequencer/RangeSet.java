@@ -51,6 +51,13 @@ public final class RangeSet {
         return index < ranges.size() && ranges.get(index).overlaps(range);
     }
 
+    /** Looks up each range of the smaller set in the larger one. */
+    boolean overlaps(RangeSet other) {
+        return ranges.size() > other.ranges.size()
+                ? other.overlaps(this)
+                : ranges.stream().anyMatch(other::overlaps);
+    }
+
     private int firstEndingAfter(byte[] key) {
         int low = 0;
         int high = ranges.size();

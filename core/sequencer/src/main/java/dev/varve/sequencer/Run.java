@@ -250,8 +250,7 @@ public final class Run {
         while (held < conditions.size() && mayHold(held, conditions.get(held))) {
             held++;
         }
-        int elsewhere = unchanged == null ? -1 : unchanged.firstChangedElsewhere();
-        held = elsewhere < 0 ? held : elsewhere;
+        held = unchanged == null ? held : unchanged.countHeld(held);
         if (held < conditions.size()) {
             refuse(held, prior.key(conditions.get(held).key(), Need.VERSION));
         }

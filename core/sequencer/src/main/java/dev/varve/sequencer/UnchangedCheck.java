@@ -1,19 +1,23 @@
 package dev.varve.sequencer;
 
 import dev.varve.sequencer.collections.StoredRows;
-import dev.varve.sequencer.operations.ScanLimit;
 import dev.varve.sequencer.operations.UnchangedSince;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoredCursor;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Queue;
 
 /**
  * Decides the {@link Condition.Unchanged} conditions of one {@link Run}. The index has the revision of each key that
- * exists, and {@link StateReader#mayHaveDeleted} answers for the others. Questions for other shards are gathered, and
- * asked together. Not thread-safe.
+ * exists, and {@link StateReader#mayHaveDeleted} answers for the others. Questions about ranges, and those for other
+ * shards, are gathered and answered together. So ranges that overlap cost one walk. Not thread-safe.
  */
 final class UnchangedCheck {
 
@@ -23,18 +27,20 @@ final class UnchangedCheck {
     /** The check of a range deletes at most this many keys that have expired. */
     private static final int OVERDUE_KEYS_MAX = 500;
 
-    private final PriorState prior;
-    private final ScanLimit limit = new ScanLimit();
-    private final List<UnchangedSince> foreign = new ArrayList<>(0);
+    /** A question, and its position among the conditions or questions of the caller. */
+    private record Asked(int index, UnchangedSince question) {}
 
-    /** For each foreign question, the index of its condition. */
-    private final List<Integer> conditions = new ArrayList<>(0);
+    private final PriorState prior;
+
+    // The gathered questions, in the order of their conditions.
+    private final List<Asked> own = new ArrayList<>(0);
+    private final List<Asked> foreign = new ArrayList<>(0);
 
     UnchangedCheck(PriorState prior) {
         this.prior = prior;
     }
 
-    /** Returns false if a condition does not hold. Otherwise {@link #firstChangedElsewhere} may still name it. */
+    /** Returns false if a condition does not hold. Otherwise {@link #countHeld} has the last word. */
     boolean mayHold(int index, Condition.Unchanged condition, PriorState.Key first) {
         long revision = condition.revision();
         if (condition.range().isEmpty()) {
@@ -63,50 +69,91 @@ final class UnchangedCheck {
 
     private boolean mayHold(int index, UnchangedSince question) {
         if (prior.foreign == null || prior.foreign.home().has(question.range())) {
-            return holds(question);
+            return mayHoldHere(index, question);
         }
-        foreign.add(question);
-        conditions.add(index);
+        foreign.add(new Asked(index, question));
         return true;
     }
 
-    /** Returns the index of the first condition that fails in another shard, or -1. */
-    int firstChangedElsewhere() {
-        if (foreign.isEmpty()) {
-            return -1;
+    private boolean mayHoldHere(int index, UnchangedSince question) {
+        if (prior.state.mayHaveLost(question.revision())
+                || prior.state.mayHaveDeleted(
+                        question.range(), question.revision(), () -> prior.spend(PAGE_STEPS, 0))) {
+            return false;
+        } else if (!question.isAbsent()) {
+            own.add(new Asked(index, question));
+        }
+        return true;
+    }
+
+    /** Returns how many conditions hold, up to the first that does not, after so many have passed {@link #mayHold}. */
+    int countHeld(int passed) {
+        int held = own.isEmpty() ? passed : firstWithNewerKey(own, passed);
+        if (foreign.isEmpty() || foreign.getFirst().index >= held) {
+            return held;
         }
         prior.beforeDisk();
-        int held = Objects.requireNonNull(prior.foreign).countUnchanged(foreign);
+        int count = Objects.requireNonNull(prior.foreign)
+                .countUnchanged(foreign.stream().map(Asked::question).toList());
         prior.afterDisk();
-        return held == foreign.size() ? -1 : conditions.get(held);
+        return count == foreign.size() ? held : Math.min(held, foreign.get(count).index);
     }
 
     /**
-     * Answers a question about keys of this shard, which the command or its lock holds, and no pending write changes.
+     * Answers questions about keys of this shard, which a lock holds, and no pending write changes. Returns how many
+     * have the answer yes, up to the first no.
      */
-    boolean holds(UnchangedSince question) {
-        KeyRange range = question.range();
-        return !prior.state.mayHaveLost(question.revision())
-                && !prior.state.mayHaveDeleted(range, question.revision(), () -> prior.spend(PAGE_STEPS, 0))
-                && (question.isAbsent() || hasOnlyOlderKeys(range, question.revision()));
+    int countUnchanged(List<UnchangedSince> questions) {
+        int passed = 0;
+        while (passed < questions.size() && mayHoldHere(passed, questions.get(passed))) {
+            passed++;
+        }
+        return countHeld(passed);
     }
 
-    private boolean hasOnlyOlderKeys(KeyRange range, long revision) {
+    /**
+     * Returns the lowest index of a question whose range has a newer or an expired key, or a bound if that is lower.
+     * One walk serves all questions. Those whose range has begun wait in a heap, with the oldest revision on top.
+     */
+    private int firstWithNewerKey(List<Asked> questions, int bound) {
         prior.needThread();
+        Queue<Asked> ahead = new PriorityQueue<>(
+                Comparator.comparing(asked -> Descriptor.start(asked.question.range()), Arrays::compareUnsigned));
+        ahead.addAll(questions);
+        Queue<Asked> begun = new PriorityQueue<>(Comparator.comparingLong(asked -> asked.question.revision()));
+        RangeSet union = new RangeSet(
+                questions.stream().map(asked -> asked.question.range()).toList());
+        int first = bound;
         int overdue = 0;
-        try (StoredCursor keys = prior.state.keys().keys(range, Order.ASCENDING, false)) {
-            while (overdue < OVERDUE_KEYS_MAX && StoredRows.next(keys, prior)) {
-                prior.spend(1, 0);
-                limit.count(keys.key());
-                if (keys.revision() > revision) {
-                    return false;
-                } else if (prior.isGone(keys)) {
-                    overdue++;
-                    expire(prior.key(keys.key(), PriorState.Need.VERSION));
+        for (KeyRange range : union.ranges()) {
+            try (StoredCursor keys = prior.state.keys().keys(range, Order.ASCENDING, false)) {
+                while (StoredRows.next(keys, prior)) {
+                    prior.spend(1, 0);
+                    byte[] key = keys.key();
+                    while (!ahead.isEmpty() && hasBegun(ahead.element(), key)) {
+                        begun.add(ahead.remove());
+                    }
+                    boolean isGone = prior.isGone(keys);
+                    while (!begun.isEmpty()
+                            && (isGone || begun.element().question.revision() < keys.revision())) {
+                        Asked asked = begun.remove();
+                        first = asked.question.range().contains(key) ? Math.min(first, asked.index) : first;
+                    }
+                    if (isGone && overdue < OVERDUE_KEYS_MAX) {
+                        overdue++;
+                        expire(prior.key(key, PriorState.Need.VERSION));
+                    }
+                    if (first <= questions.getFirst().index && (overdue == 0 || overdue == OVERDUE_KEYS_MAX)) {
+                        return first;
+                    }
                 }
             }
         }
-        return overdue == 0;
+        return first;
+    }
+
+    private static boolean hasBegun(Asked asked, byte[] key) {
+        return Arrays.compareUnsigned(Descriptor.start(asked.question.range()), key) <= 0;
     }
 
     /** Deletes a key that has passed its deadline. Otherwise each retry would fail until the sweep reaches the key. */

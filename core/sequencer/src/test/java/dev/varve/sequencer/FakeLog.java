@@ -79,6 +79,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     /** How often it has read a row, or begun a scan of rows. */
     int rowReads;
 
+    /** The keys in the ranges of all cursors. */
+    int scannedKeys;
+
     /** The end of the last scan of rows. */
     byte[] scannedTo = {};
 
@@ -297,7 +300,9 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
 
     @Override
     public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
-        return cursor(state.keySet().stream().filter(range::contains), this::stored, order);
+        List<byte[]> keys = state.keySet().stream().filter(range::contains).toList();
+        scannedKeys += keys.size();
+        return cursor(keys.stream(), this::stored, order);
     }
 
     @Override

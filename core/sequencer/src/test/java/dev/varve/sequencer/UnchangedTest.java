@@ -13,7 +13,10 @@ import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.AbstractList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -32,6 +35,7 @@ class UnchangedTest {
     private final FakeLog log = new FakeLog();
     private final ManualExecutor pool = new ManualExecutor();
     private final WriteSequencer sequencer = new WriteSequencer(log, log, pool, SequencerLimits.defaults());
+    private int commands;
 
     static Stream<KeyRange> ranges() {
         return Stream.of(KeyRange.closed(KEY, KEY), KeyRange.prefix(bytes("m/")));
@@ -136,6 +140,83 @@ class UnchangedTest {
         assertThat(holds(range, log.revision())).isFalse();
         assertThat(holds(range, revision)).isFalse();
         assertThat(holds(range, log.revision())).isTrue();
+    }
+
+    private static byte[] numbered(int number) {
+        return bytes("m/" + (1000 + number));
+    }
+
+    @Test
+    void rangesThatOverlapAreWalkedOnce() {
+        int count = 300;
+        Write checked = new Write().put(bytes("z"), VALUE);
+        for (int i = 0; i < count; i++) {
+            checked.onlyIf(new Unchanged(new KeyRange(bytes("m/"), numbered(i + 1)), log.preload(numbered(i), VALUE)));
+        }
+        write(checked);
+
+        assertThat(log.scannedKeys).isEqualTo(count);
+    }
+
+    @Test
+    void theFirstOfManyRangesThatHasChangedIsNamed() {
+        Random random = new Random(1);
+        int count = 20;
+        long[] revisions = new long[count];
+        for (int i = 0; i < 3 * count; i++) {
+            int number = random.nextInt(count);
+            revisions[number] = write(new Write().put(numbered(number), VALUE));
+        }
+        for (int round = 0; round < 200; round++) {
+            Write checked = new Write().put(bytes("z"), VALUE);
+            int first = -1;
+            for (int i = 0; i < 6; i++) {
+                int from = random.nextInt(count);
+                int to = random.nextInt(from, count);
+                long revision = 3L * count - random.nextInt(4);
+                checked.onlyIf(new Unchanged(KeyRange.closed(numbered(from), numbered(to)), revision));
+                boolean hasChanged = Arrays.stream(revisions, from, to + 1).anyMatch(each -> each > revision);
+                first = first < 0 && hasChanged ? i : first;
+            }
+            Answer answer = submit(checked);
+            settle();
+
+            assertThat(answer.committed > 0 ? -1 : answer.failedCondition).isEqualTo(first);
+        }
+    }
+
+    @Test
+    void theOverlayDoesNotPassAllRangesForEachKey() {
+        int count = 300;
+        int[] reads = {0};
+        PendingCommand holder = pending();
+        holder.ranges = new AbstractList<>() {
+            @Override
+            public KeyRange get(int index) {
+                reads[0]++;
+                return KeyRange.prefix(numbered(index));
+            }
+
+            @Override
+            public int size() {
+                return count;
+            }
+        };
+        Overlay overlay = new Overlay();
+        overlay.enqueue(holder);
+        for (int i = 0; i < count; i++) {
+            assertThat(overlay.use(holder, new HeldKey(numbered(i)), true)).isTrue();
+            assertThat(overlay.use(pending(), new HeldKey(numbered(i)), false)).isFalse();
+            assertThat(overlay.hasWaiting(pending())).isFalse();
+        }
+
+        assertThat(reads[0]).isLessThan(5 * count);
+    }
+
+    private PendingCommand pending() {
+        Command command = new Write().put(bytes("y" + commands++), VALUE).command(Sender.ANONYMOUS);
+        return new PendingCommand(
+                sequencer, log, command, null, Durability.MAJORITY, WriteSequencer.NO_DEADLINE, _ -> {}, false);
     }
 
     @Test
