@@ -137,6 +137,19 @@ class CollectionRoutesTest extends SharedServer {
     }
 
     @Test
+    void longMembersWithEqualScoresComeInTheOrderOfTheirBytes() throws IOException {
+        List<String> items = IntStream.range(10, 30)
+                .mapToObj(i -> "['" + "m".repeat(300) + i + "','1']")
+                .toList();
+        String all = String.join(",", items);
+        put("{'key':'tied','type':'zset','items':[" + all + "]}");
+
+        assertThat(list("prefix=tied&items=true").getFirst()).contains(all);
+        assertThat(String.join(",", itemPages("key=tied&limit=3"))).isEqualTo(all);
+        assertThat(itemPages("key=tied&limit=1&reverse=true")).isEqualTo(items.reversed());
+    }
+
+    @Test
     void aLargeItemIsAPageOfItsOwn() throws IOException {
         String large = "'" + "v".repeat(300_000) + "'";
         put("{'key':'c','type':'list','items':['a'," + large + ",'b']}");

@@ -12,7 +12,10 @@ public interface PartReader {
     /** Returns whether a part follows. Every key has at least one. */
     boolean hasNext();
 
-    /** Returns the length of the next item if it is larger than a part, without reading it; else 0. */
+    /**
+     * Returns the length of the next item if it is larger than a part, without reading it; else 0. The caller holds
+     * twice that much memory during {@link #next}. A reader that must sort asks for its memory in the same way.
+     */
     default int longItemAhead() {
         return 0;
     }

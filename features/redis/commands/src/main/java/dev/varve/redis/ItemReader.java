@@ -3,6 +3,8 @@ package dev.varve.redis;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.Layout;
 import dev.varve.redis.streams.Stream;
+import dev.varve.redis.types.End;
+import dev.varve.redis.types.ScoreCursor;
 import dev.varve.sequencer.operations.ChunkedString;
 import dev.varve.sequencer.operations.CollectionTypes;
 import dev.varve.sequencer.operations.KeyType;
@@ -12,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the {@link Items} of a collection that does not change, in parts. A part has about {@value #PART_BYTES} bytes
@@ -46,12 +49,15 @@ public final class ItemReader implements CollectionTypes.PageReader {
     private byte[] from;
     private byte[] to;
 
+    /** Takes the place of that position if a sorted set is read in its order; else null. */
+    private @Nullable ScoreCursor cursor;
+
     /** The length of the next row; -1 if it is not known. */
     private int nextLength = -1;
 
     private boolean hasNext = true;
 
-    /** Reads all items, from which an equal collection can be built. */
+    /** Reads all items, from which an equal collection can be built. Those of a sorted set come as they are stored. */
     public ItemReader(byte[] key, Rows rows) {
         this(key, rows, row -> Items.of(rows.type()).item(rows, row), true, false, Integer.MAX_VALUE);
     }
@@ -78,7 +84,7 @@ public final class ItemReader implements CollectionTypes.PageReader {
     public static PartReader whole(byte[] key, Rows rows) {
         return rows.type() == KeyType.STRING
                 ? new StringItemReader(new ChunkedString(rows))
-                : new ItemReader(key, rows);
+                : new ItemReader(key, rows).inOrder(Integer.MAX_VALUE);
     }
 
     /**
@@ -87,7 +93,17 @@ public final class ItemReader implements CollectionTypes.PageReader {
      * @param limit the most items of a part
      */
     public static ItemReader members(byte[] key, Rows rows, boolean descending, long limit) {
-        return new ItemReader(key, rows, row -> Items.of(rows.type()).item(rows, row), false, descending, limit);
+        return new ItemReader(key, rows, row -> Items.of(rows.type()).item(rows, row), false, descending, limit)
+                .inOrder(limit);
+    }
+
+    /** The rows of a sorted set are not in its order if long members begin alike. */
+    private ItemReader inOrder(long limit) {
+        if (rows.type() == KeyType.ZSET) {
+            long membersMax = Math.clamp(limit, 1, Integer.MAX_VALUE);
+            cursor = new ScoreCursor(rows, descending ? End.LAST : End.FIRST, membersMax, PART_BYTES);
+        }
+        return this;
     }
 
     /** Reads the consumer groups of a stream, as {@link StreamItems#progress} describes them. */
@@ -107,7 +123,9 @@ public final class ItemReader implements CollectionTypes.PageReader {
 
     @Override
     public void seek(byte[] position) {
-        if (!descending && Arrays.compareUnsigned(position, from) > 0) {
+        if (cursor != null) {
+            cursor.seek(position);
+        } else if (!descending && Arrays.compareUnsigned(position, from) > 0) {
             from = position;
         } else if (descending && position.length > 0 && Arrays.compareUnsigned(position, to) < 0) {
             to = position;
@@ -116,7 +134,7 @@ public final class ItemReader implements CollectionTypes.PageReader {
 
     @Override
     public byte[] position() {
-        return descending ? to : from;
+        return cursor != null ? cursor.position() : descending ? to : from;
     }
 
     @Override
@@ -133,6 +151,9 @@ public final class ItemReader implements CollectionTypes.PageReader {
                 return false;
             });
         }
+        if (hasNext && cursor != null && cursor.sortBytes() > 0) {
+            return Math.toIntExact(cursor.sortBytes() / 2); // The caller holds twice this size.
+        }
         return hasNext && nextLength > PART_BYTES ? nextLength : 0;
     }
 
@@ -140,6 +161,9 @@ public final class ItemReader implements CollectionTypes.PageReader {
     public List<List<byte[]>> next() {
         List<List<byte[]>> part = new ArrayList<>();
         long[] bytes = {0};
+        if (cursor != null) {
+            cursor.sort();
+        }
         hasNext = false;
         visit(row -> {
             if (!part.isEmpty() && (part.size() == itemsMax || bytes[0] + row.length() > PART_BYTES)) {
@@ -168,7 +192,9 @@ public final class ItemReader implements CollectionTypes.PageReader {
     }
 
     private void visit(Rows.Visitor visitor) {
-        if (asInserted) {
+        if (cursor != null) {
+            hasNext |= cursor.visit(visitor);
+        } else if (asInserted) {
             long[] index = {0};
             rows.forEach(row -> index[0]++ < taken || visitor.visit(row));
         } else if (Arrays.compareUnsigned(from, to) < 0) {

@@ -21,7 +21,7 @@ public final class Names {
     /** The index of the name in such a suffix. */
     static final int OFFSET = 1 + Integer.BYTES;
 
-    private static final int DIGEST_BYTES = 32;
+    static final int DIGEST_BYTES = 32;
 
     private Names() {}
 

@@ -23,16 +23,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class Ties {
 
-    private static final int PASS_BYTES = 4 << 20;
+    static final int PASS_BYTES = 4 << 20;
 
     /** A pass keeps at most this much of a name. If that does not decide a comparison, both names are read again. */
     private static final int TAIL_BYTES_MAX = 64 << 10;
 
     /** The digest of a kept name, and the objects around it. */
-    private static final int OVERHEAD_BYTES = 112;
+    static final int OVERHEAD_BYTES = 112;
 
     /** The length of the <i>stem</i>, with which all suffixes of a group begin. */
-    private static final int STEM_BYTES = ScoreKeys.NAME_OFFSET + Names.SHORT_BYTES_MAX;
+    static final int STEM_BYTES = ScoreKeys.NAME_OFFSET + Names.SHORT_BYTES_MAX;
 
     /**
      * What a pass keeps of a member.
@@ -53,6 +53,9 @@ final class Ties {
     private final Consumer<Visitor> scan;
     private final Comparator<Name> order;
     private final LongConsumer memory;
+
+    /** Names before this one are left out; null for none. */
+    private @Nullable Name first;
 
     /**
      * @param suffix the suffix of any member of the group
@@ -83,6 +86,11 @@ final class Ties {
         byte[] to = ScoreKeys.successor(suffix);
         Arrays.fill(to, STEM_BYTES, to.length, (byte) 0xff);
         return new Span(ScoreKeys.successor(Arrays.copyOf(suffix, STEM_BYTES)), to, filter);
+    }
+
+    /** Leaves out the members before one, which need not exist any more if its row has the whole name. */
+    void startAt(Row member) {
+        first = Pass.nameOf(member);
     }
 
     /** Passes the members to a window in order. Returns whether the window takes more. */
@@ -167,7 +175,7 @@ final class Ties {
         @Override
         public boolean visit(Row row) {
             Name name = nameOf(row);
-            if (after != null && order.compare(name, after) <= 0) {
+            if (after != null ? order.compare(name, after) <= 0 : first != null && order.compare(name, first) < 0) {
                 return true;
             }
             count++;
