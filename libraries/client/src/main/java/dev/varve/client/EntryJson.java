@@ -180,7 +180,7 @@ public final class EntryJson {
 
     /** Like {@link #readEntry}, but the object may also be a collection, or a part of one. */
     public static Listed readListed(JsonParser parser) throws MalformedEntryException {
-        return readListed(parser, false);
+        return readListed(parser, false, name -> false);
     }
 
     /**
@@ -193,11 +193,7 @@ public final class EntryJson {
     }
 
     /** @param keysOnly whether the value may be missing; it is then empty */
-    static Listed readListed(JsonParser parser, boolean keysOnly) throws MalformedEntryException {
-        return readListed(parser, keysOnly, name -> false);
-    }
-
-    private static Listed readListed(JsonParser parser, boolean keysOnly, Predicate<String> readsOther)
+    static Listed readListed(JsonParser parser, boolean keysOnly, Predicate<String> readsOther)
             throws MalformedEntryException {
         if (parser.currentToken() != JsonToken.START_OBJECT) {
             throw new MalformedEntryException("expected an object with \"key\" and \"value\"");

@@ -1,9 +1,12 @@
 package dev.varve.client;
 
+import dev.varve.protocol.KeysJson;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -33,6 +36,8 @@ public final class RangeReader implements AutoCloseable {
 
     /** The key of a collection of which more parts may follow, or null. */
     private byte @Nullable [] partsKey;
+
+    private @Nullable Instant expires;
 
     private boolean begun;
     /** Whether the array is a member of an object. */
@@ -109,7 +114,8 @@ public final class RangeReader implements AutoCloseable {
                 ended = true;
                 return null;
             }
-            Listed listed = EntryJson.readListed(parser, keysOnly);
+            expires = null;
+            Listed listed = EntryJson.readListed(parser, keysOnly, this::readsExpires);
             expect(parser.currentToken(), JsonToken.END_OBJECT);
             if (!(listed instanceof CollectionPart part)) {
                 lastKey = listed.key();
@@ -119,9 +125,25 @@ public final class RangeReader implements AutoCloseable {
                 partsKey = part.key();
             }
             return countsFromStart ? current(listed) : listed;
-        } catch (JacksonException | EntryJson.MalformedEntryException e) {
+        } catch (JacksonException | EntryJson.MalformedEntryException | DateTimeParseException e) {
             throw interrupted(e);
         }
+    }
+
+    private boolean readsExpires(String name) {
+        if (!name.equals(KeysJson.EXPIRES)) {
+            return false;
+        }
+        expires = Instant.parse(parser.getString());
+        return true;
+    }
+
+    /**
+     * Returns the point in time at which the last returned key expires, as the server has stored it. The result is null
+     * if the key does not expire. It is also null in a range without items, and from a server of 0.6.0.
+     */
+    public @Nullable Instant expires() {
+        return expires;
     }
 
     /** Returns an entry with the time that its key has left now. The entry may have waited in buffers for long. */

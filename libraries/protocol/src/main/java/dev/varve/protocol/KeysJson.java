@@ -2,6 +2,7 @@ package dev.varve.protocol;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -19,9 +20,13 @@ public final class KeysJson {
 
     /**
      * The media type of an answer in which each time to live counts from the start of the answer. A client cannot know
-     * how long an entry has waited in buffers. Servers of 0.6.0 answer with plain JSON.
+     * how long an entry has waited in buffers. Each such entry also has {@link #EXPIRES}. Servers of 0.6.0 answer with
+     * plain JSON.
      */
     public static final String TTL_FROM_START = "application/json; ttl=from-start";
+
+    /** The member with the deadline of a key, as a point in time by RFC 3339. */
+    public static final String EXPIRES = "expires";
 
     private static final byte[] NOTHING = {};
     private static final byte[] NEXT = EntriesJson.memberBegin("", "next");
@@ -39,6 +44,7 @@ public final class KeysJson {
     private final JsonPieces pieces = new JsonPieces();
     private final boolean lines;
     private boolean first = true;
+    private @Nullable Instant expires;
 
     /** The items of the part that is being written, and the next string among them. */
     private List<List<byte[]>> items = List.of();
@@ -59,6 +65,11 @@ public final class KeysJson {
         if (!lines) {
             pieces.literal(JsonPieces.ascii("{\"entries\":["));
         }
+    }
+
+    /** Sets the deadline that the next entries have beside their time to live; null for none. */
+    public void setExpires(@Nullable Instant deadline) {
+        expires = deadline;
     }
 
     /**
@@ -101,7 +112,8 @@ public final class KeysJson {
     private byte[] entryEnd(String before, long expiresInMillis) {
         long millis = Math.max(expiresInMillis, ParameterText.TIME_TO_LIVE_LISTED_MIN.toMillis());
         String ttl = expiresInMillis < 0 ? "" : ",\"ttl\":\"" + millis + "ms\"";
-        return JsonPieces.ascii(before + ttl + (lines ? "}\n" : "}"));
+        String deadline = expiresInMillis < 0 || expires == null ? "" : ",\"" + EXPIRES + "\":\"" + expires + "\"";
+        return JsonPieces.ascii(before + ttl + deadline + (lines ? "}\n" : "}"));
     }
 
     /** Adds a collection without its items. */

@@ -35,11 +35,6 @@ public final class Expires {
         return Environment.system().wallClock().instant().truncatedTo(ChronoUnit.MILLIS);
     }
 
-    /** Returns the deadline of a key that has this time left now. */
-    public static String text(Duration ttl) {
-        return now().plus(ttl).toString();
-    }
-
     /** Returns the deadline, or throws an {@link IllegalArgumentException}, whose message has no full stop. */
     public static Instant parse(String text) {
         try {

@@ -99,6 +99,7 @@ interface RangeForm {
             }
             long expiresInMillis =
                     startMicros == NOW ? entries.expiresInMillis() : entries.expiresInMillisAt(startMicros);
+            json.setExpires(startMicros == NOW ? null : entries.expires());
             if (content == Content.SIZE) {
                 boolean isString = step == RangeEntries.Step.STRING;
                 json.sized(

@@ -22,6 +22,14 @@ public record Times(long clusterMicros, long wallMicros, long offsetMicros) {
         this(clusterMicros, wallMicros, wallMicros - clusterMicros);
     }
 
+    /** Converts the deadline of a key into the point in time that clients get, in milliseconds since 1970. */
+    public long wallMillisAt(long deadlineMicros) {
+        long micros = offsetMicros > 0 && deadlineMicros > Long.MAX_VALUE - offsetMicros
+                ? Long.MAX_VALUE
+                : deadlineMicros + offsetMicros;
+        return micros / 1000 + (micros % 1000 >= 500 ? 1 : 0);
+    }
+
     /**
      * Reads both clocks of a node at one moment. If the thread has paused between them, it reads them again, since the
      * pause would shift each converted time.

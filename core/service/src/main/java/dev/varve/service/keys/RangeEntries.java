@@ -19,6 +19,7 @@ import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoredCursor;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -283,6 +284,14 @@ public final class RangeEntries implements AutoCloseable {
     /** The time on this node, for {@link #expiresInMillisAt}. */
     public long timeMicros() {
         return reading.replica.timeMicros();
+    }
+
+    /** The point in time at which the key of the present entry expires; null if it never does. */
+    public @Nullable Instant expires() {
+        long deadlineMicros = open().entry().deadlineMicros();
+        return deadlineMicros == 0
+                ? null
+                : Instant.ofEpochMilli(reading.replica.times().wallMillisAt(deadlineMicros));
     }
 
     /** Like {@link #expiresInMillis}, as it was at an earlier {@link #timeMicros}. */

@@ -271,11 +271,7 @@ final class KeyCommands {
 
     /** Converts a deadline into a time of the wall clock. */
     private static long wallMillis(long deadline, Times times) {
-        if (deadline == Expiry.LATEST) {
-            return Long.MAX_VALUE;
-        }
-        long ahead = times.offsetMicros();
-        return rounded(ahead > 0 && deadline > Long.MAX_VALUE - ahead ? Long.MAX_VALUE : deadline + ahead);
+        return deadline == Expiry.LATEST ? Long.MAX_VALUE : times.wallMillisAt(deadline);
     }
 
     private static long rounded(long thousandths) {

@@ -8,6 +8,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import dev.varve.client.Entry;
+import dev.varve.transfer.Expires;
 import dev.varve.transfer.csv.CsvHints;
 import dev.varve.transfer.csv.CsvSink;
 import dev.varve.transfer.importer.Item;
@@ -303,7 +304,9 @@ class CsvTest {
         ByteArrayOutputStream csv = new ByteArrayOutputStream();
         CsvSink sink = CsvSink.stream(csv);
         for (Entry entry : entries) {
-            assertThat(sink.write(entry)).isNull();
+            assertThat(sink.write(
+                            entry, entry.ttl() == null ? null : Expires.now().plus(entry.ttl())))
+                    .isNull();
         }
         sink.finish();
         assertThat(csv.toString(UTF_8)).startsWith("key,value,expires,key64,value64\nk,,2");

@@ -12,9 +12,12 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
+import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.KeysJson;
 import dev.varve.server.VarveServer;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -51,6 +54,7 @@ class FileDeadlinesTest {
     void start() {
         server = VarveServer.start(ServerOptions.builder(directory.resolve("data"))
                 .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
                 .build());
         String url = "http://127.0.0.1:" + server.httpAddress().getPort();
         client = VarveClient.connect(url);
@@ -116,6 +120,28 @@ class FileDeadlinesTest {
         assertThat(shell.err()).contains("Imported 3 entries", "Left out 1 key that has expired.");
         assertThat(hoursLeft()).containsOnlyKeys("binary", "far", "stays").containsEntry("binary", 3L);
         assertThat(directory.resolve(name)).content().doesNotContain("ttl", ",+");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"keys.ndjson", "keys.csv"})
+    void anExportHasTheDeadlinesThatTheServerHasStored(String name) throws IOException {
+        long millis = 4_000_000_000_499L;
+        String url = "redis://127.0.0.1:" + requireNonNull(server.respAddress()).getPort();
+        try (RedisConnection redis = RedisConnection.open(RedisAddress.parse(url, null), null, Duration.ofMinutes(1))) {
+            for (int i = 0; i < 100; i++) {
+                redis.call("SET", "string" + i, "1", "PXAT", "" + millis);
+            }
+            if (name.endsWith("json")) {
+                redis.call("RPUSH", "list", "1");
+                redis.call("PEXPIREAT", "list", "" + millis);
+            }
+        }
+        run(ExitCode.OK, "export", directory.resolve(name).toString());
+
+        assertThat(Files.readAllLines(directory.resolve(name)))
+                .filteredOn(line -> !line.startsWith("key,"))
+                .hasSizeGreaterThanOrEqualTo(100)
+                .allMatch(line -> line.contains(Instant.ofEpochMilli(millis).toString()));
     }
 
     @Test

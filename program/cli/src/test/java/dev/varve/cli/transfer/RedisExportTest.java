@@ -247,10 +247,10 @@ class RedisExportTest extends RedisFixture {
                         Map.of(),
                         false,
                         SILENT)) {
-            sink.write(part("again", "list", "a"));
-            sink.write(part("again", "list", "b"));
-            sink.write(part("gone", "stream", "group", "g", "0-0", "0"));
-            sink.write(new CollectionPart(bytes("gone"), "set", 0, List.of(), null));
+            sink.write(part("again", "list", "a"), null);
+            sink.write(part("again", "list", "b"), null);
+            sink.write(part("gone", "stream", "group", "g", "0-0", "0"), null);
+            sink.write(new CollectionPart(bytes("gone"), "set", 0, List.of(), null), null);
             sink.finish();
         }
         try (RedisConnection connection = connect(redis)) {

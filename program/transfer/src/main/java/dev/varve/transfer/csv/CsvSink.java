@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
-import dev.varve.transfer.Expires;
 import dev.varve.transfer.PartFile;
 import dev.varve.transfer.exporter.Sink;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.time.Instant;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 
@@ -38,8 +38,7 @@ public final class CsvSink implements Sink {
     }
 
     @Override
-    public @Nullable String write(Entry entry) throws IOException {
-        byte[] expires = entry.ttl() == null ? EMPTY : Expires.text(entry.ttl()).getBytes(UTF_8);
+    public @Nullable String write(Entry entry, @Nullable Instant expires) throws IOException {
         writeHeader();
         boolean isKeyText = isText(entry.key());
         boolean isValueText = isText(entry.value());
@@ -47,7 +46,7 @@ public final class CsvSink implements Sink {
         out.write(',');
         writeCell(isValueText ? entry.value() : EMPTY);
         out.write(',');
-        writeMarked(expires);
+        writeMarked(expires == null ? EMPTY : expires.toString().getBytes(UTF_8));
         out.write(',');
         writeBase64(isKeyText ? EMPTY : entry.key());
         out.write(',');

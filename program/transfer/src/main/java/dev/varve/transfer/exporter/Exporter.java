@@ -11,6 +11,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.redis.StringItem;
 import dev.varve.storage.io.ByteSizes;
+import dev.varve.transfer.Expires;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.Parts;
@@ -18,6 +19,8 @@ import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Loss;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -124,7 +127,7 @@ public final class Exporter {
         byte[] broken = begun;
         if (broken != null && !(listed instanceof CollectionPart && Arrays.equals(listed.key(), broken))) {
             // The collection is gone. An empty first part makes an import drop what was written of it.
-            sink.write(new CollectionPart(name(broken), "set", 0, List.of(), null));
+            sink.write(new CollectionPart(name(broken), "set", 0, List.of(), null), null);
             begun = null;
         }
         for (; listed != null; listed = reader.nextListed()) {
@@ -143,13 +146,16 @@ public final class Exporter {
         }
         switch (listed) {
             case Entry entry -> {
-                String refusal = sink.write(new Entry(name(entry.key()), entry.value(), entry.ttl()));
+                String refusal =
+                        sink.write(new Entry(name(entry.key()), entry.value(), entry.ttl()), expires(entry, reader));
                 count(entry, entry.value().length, refusal, sink);
                 progress.step(entry.value().length);
             }
             case CollectionPart part
             when sink.keepsCollections() -> {
-                sink.write(new CollectionPart(name(part.key()), part.type(), part.part(), part.items(), part.ttl()));
+                sink.write(
+                        new CollectionPart(name(part.key()), part.type(), part.part(), part.items(), part.ttl()),
+                        expires(part, reader));
                 begun = part.key();
                 begunBytes = (part.part() == 0 ? 0 : begunBytes) + Parts.valueBytes(part);
                 progress.step(part.sizeBytes());
@@ -164,6 +170,14 @@ public final class Exporter {
             }
             case CollectionInfo _ -> throw withoutItems(listed);
         }
+    }
+
+    /** A server of 0.6.0 sends only the time that is left. */
+    private static @Nullable Instant expires(Listed listed, RangeReader reader) {
+        Duration ttl = listed.ttl();
+        return ttl == null || reader.expires() != null
+                ? reader.expires()
+                : Expires.now().plus(ttl);
     }
 
     private static String whyNotKept(CollectionPart part) {

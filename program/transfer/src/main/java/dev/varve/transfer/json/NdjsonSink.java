@@ -11,7 +11,7 @@ import dev.varve.transfer.exporter.Sink;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.time.Duration;
+import java.time.Instant;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
@@ -28,7 +28,7 @@ public final class NdjsonSink implements Sink {
     private boolean isEmpty = true;
 
     /** All parts of a key get the deadline of its first one. */
-    private @Nullable String partsExpire;
+    private @Nullable Instant partsExpire;
 
     private NdjsonSink(@Nullable PartFile file, OutputStream out) {
         this.file = file;
@@ -61,8 +61,8 @@ public final class NdjsonSink implements Sink {
     }
 
     @Override
-    public @Nullable String write(Entry entry) {
-        writeLine(entry, expires(entry));
+    public @Nullable String write(Entry entry, @Nullable Instant expires) {
+        writeLine(entry, expires);
         return null;
     }
 
@@ -72,17 +72,12 @@ public final class NdjsonSink implements Sink {
     }
 
     @Override
-    public void write(CollectionPart part) {
-        partsExpire = part.part() == 0 ? expires(part) : partsExpire;
+    public void write(CollectionPart part, @Nullable Instant expires) {
+        partsExpire = part.part() == 0 ? expires : partsExpire;
         writeLine(part, partsExpire);
     }
 
-    private static @Nullable String expires(Listed listed) {
-        Duration ttl = listed.ttl();
-        return ttl == null ? null : Expires.text(ttl);
-    }
-
-    private void writeLine(Listed listed, @Nullable String expires) {
+    private void writeLine(Listed listed, @Nullable Instant expires) {
         writing = true;
         isEmpty = false;
         generator.writeStartObject();
@@ -92,7 +87,7 @@ public final class NdjsonSink implements Sink {
             EntryJson.writeContents(generator, listed);
         }
         if (expires != null) {
-            generator.writeStringProperty(Expires.NAME, expires);
+            generator.writeStringProperty(Expires.NAME, expires.toString());
         }
         generator.writeEndObject();
         generator.writeRaw('\n');

@@ -14,6 +14,7 @@ import dev.varve.transfer.redis.Omissions.Reason;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
 import dev.varve.transfer.redis.RedisTarget.Feature;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -95,7 +96,7 @@ public final class RedisSink implements Sink {
     }
 
     @Override
-    public @Nullable String write(Entry entry) {
+    public @Nullable String write(Entry entry, @Nullable Instant expires) {
         endCollection();
         RedisKey key = place(entry.key());
         if (key != null) {
@@ -114,7 +115,7 @@ public final class RedisSink implements Sink {
     }
 
     @Override
-    public void write(CollectionPart part) {
+    public void write(CollectionPart part, @Nullable Instant expires) {
         if (part.part() == 0) {
             begin(part.key());
         }

@@ -103,7 +103,7 @@ class ZipSourceTest {
     void theKeysOfAnExportStayAsTheyAre() throws IOException {
         Path file = directory.resolve("out.zip");
         try (ZipSink sink = new ZipSink(PartFile.create(file))) {
-            assertThat(sink.write(new Entry("a\\b".getBytes(UTF_8), new byte[0])))
+            assertThat(sink.write(new Entry("a\\b".getBytes(UTF_8), new byte[0]), null))
                     .isNull();
             sink.finish();
         }
