@@ -18,6 +18,7 @@ import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.LostRevisions;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.LostSpans;
 import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
@@ -78,9 +79,9 @@ public interface StateReader {
         return 0;
     }
 
-    /** Adds the row that raises {@link #lostEnd} to a write, if one is needed. Never waits. */
+    /** Adds the lost revisions of a merge's source to the write that decides the merge. Never waits. */
     @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
-    default void raiseLostEnd(long end, FrameEncoder frames) {}
+    default void inheritLost(LostSpans ofSource, FrameEncoder frames) {}
 
     /** Estimates how many keys have an indexed deadline that is still to come. May wait for the disk. */
     default long indexedKeyCount() {

@@ -27,6 +27,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.LostSpans;
 import dev.varve.storage.format.ScopedChannel;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.io.Witness;
@@ -141,8 +142,8 @@ public final class StoredState implements StateReader {
 
     @Override
     @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
-    public void raiseLostEnd(long end, FrameEncoder frames) {
-        state.gaps().raiseEnd(end, frames);
+    public void inheritLost(LostSpans ofSource, FrameEncoder frames) {
+        state.gaps().inherit(ofSource, frames);
     }
 
     @Override

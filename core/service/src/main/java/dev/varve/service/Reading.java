@@ -113,7 +113,7 @@ public class Reading implements ReadRequest {
         RevisionToken least = terms.least();
         // The gaps of a root without keys contain revisions of its successors.
         if (least != null
-                && store.state().gaps().around(least.revision()) != null
+                && store.state().gaps().mayHaveLost(least.revision())
                 && !descriptor().range().isEmpty()) {
             throw new ServiceException(
                     ServiceException.Kind.INVALID_ARGUMENT,

@@ -152,11 +152,8 @@ public final class MessageIds {
     /** Exchanges the clocks from which the revisions of shards are taken. */
     public static final int CLOCK = 125;
 
-    /** Asks a replica for the first revision of its log that is not below the position of a watch. */
-    public static final int FEED_REACHED = 126;
-
     /** The highest number that a node answers, which it reports in its status. */
-    public static final int NEWEST = FEED_REACHED;
+    public static final int NEWEST = CLOCK;
 
     private MessageIds() {}
 

@@ -562,8 +562,13 @@ public abstract class ReplicatedStore implements ShardReplica {
                 && !raft.waitsForSpace()
                 && fetcher.progress() == null
                 && peers.known().isMember()
-                && !raft.awaitsGap()
+                && knowsGaps()
                 && hasUsers();
+    }
+
+    @Override
+    public boolean knowsGaps() {
+        return !raft.awaitsGap();
     }
 
     @Override

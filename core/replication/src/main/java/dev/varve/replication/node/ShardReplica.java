@@ -46,9 +46,12 @@ public interface ShardReplica extends Replica {
 
     /**
      * Returns whether reads should go to this replica. They should not while it is being fetched, is no member, knows
-     * no leader, lacks its users or the gap of a recovery, or is about to be deleted.
+     * no leader, lacks its users or a gap, or is about to be deleted.
      */
     boolean isServing();
+
+    /** Returns false while the replica may have yet to apply the gap of a recovery, or of the cluster's start. */
+    boolean knowsGaps();
 
     /**
      * Delays the deletion of this replica for a read that cannot go on in another one.

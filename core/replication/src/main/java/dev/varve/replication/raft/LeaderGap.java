@@ -11,6 +11,7 @@ import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.log.LogEntry;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,8 +21,9 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>A shard was recovered. Its gap starts at the settled revision, since a lost finish can have any higher commit
  *       revision.
- *   <li>The cluster starts again, since the files of all its nodes may be old copies. With shards, only the root gets
- *       a gap, which ends with the jump of its time.
+ *   <li>The cluster starts again, since the files of all its nodes may be old copies. With shards, the gap of the root
+ *       ends with the jump of its time. The gap of each shard ends there too, since the other shards may write from
+ *       then on.
  * </ul>
  *
  * <p>Thread-safe, but the calls of {@link #stamp} must not overlap.
@@ -43,9 +45,16 @@ final class LeaderGap {
 
     private @Nullable RevisionGap gap;
 
+    private volatile Supplier<@Nullable RevisionGap> ofStart = () -> null;
+
     LeaderGap(StateMachine state) {
         this.state = state;
         this.continuous = state.log().lastIndex() == 0; // An empty store is no old copy.
+    }
+
+    /** See {@link ReplicaNode#skipAtStart}. */
+    void skipAtStart(Supplier<@Nullable RevisionGap> due) {
+        ofStart = due;
     }
 
     /** Returns whether {@link #applies} still needs to be called. */
@@ -90,6 +99,8 @@ final class LeaderGap {
     private @Nullable RevisionGap choose(int epoch, long next, boolean logsJump) {
         if (LostRevisions.awaitGap(state, epoch)) {
             return new RevisionGap(state.settledRevision(), endBefore(next), LostRevisions.recovery(state, epoch));
+        } else if (state.shard() != 0) {
+            return ofStart.get();
         } else if (!startsCluster || state.clusterLevel() < ClusterLevel.VERSION_0_7) {
             startsCluster = false; // The rise of a running cluster's level is no start.
             return null;

@@ -33,6 +33,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.log.LogEntry;
@@ -51,6 +52,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -649,6 +651,15 @@ public final class ReplicaNode implements AutoCloseable {
     /** Lets the revisions of a shard follow a clock, in microseconds, wherever that is ahead of their cluster time. */
     public void stampBy(LongSupplier clock) {
         revisionClock = clock;
+    }
+
+    /**
+     * Lets the leader of a shard skip the revisions before the start of its cluster.
+     *
+     * @param due returns that gap, or null if none is due. It is called for each entry, and must be quick
+     */
+    public void skipAtStart(Supplier<@Nullable RevisionGap> due) {
+        gap.skipAtStart(due);
     }
 
     private ByteBuffer standIn(ByteBuffer data, ClientProposal proposal) {

@@ -432,7 +432,7 @@ public final class InProcessCluster implements AutoCloseable {
     }
 
     /** Lets all machines sleep. */
-    void sleep(Duration duration) {
+    public void sleep(Duration duration) {
         asleepNanos.addAndGet(duration.toNanos());
         NAMES.forEach(name -> forward.merge(name, duration, Duration::plus));
     }

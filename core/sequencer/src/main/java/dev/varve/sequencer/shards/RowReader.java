@@ -53,6 +53,11 @@ public final class RowReader {
         return format == RowWriter.FORMAT_WITH_MERGES;
     }
 
+    /** Returns whether an optional field follows. */
+    public boolean hasMore() {
+        return in.hasRemaining();
+    }
+
     public int u8() {
         return Byte.toUnsignedInt(in.get());
     }

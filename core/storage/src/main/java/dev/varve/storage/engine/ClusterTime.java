@@ -140,11 +140,20 @@ public final class ClusterTime {
      * would make the parts of an open write void. May read from disk.
      */
     public static boolean isDue(StateMachine state) {
-        long age = state.log().clock().micros() - state.log().state().timeMicros();
-        return age >= ENTRY_MICROS
-                && !state.isWithinWrite()
-                && state.clusterLevel() >= ClusterLevel.USERS
-                && mayExpire(state);
+        return isIdle(state) && state.clusterLevel() >= ClusterLevel.USERS && mayExpire(state);
+    }
+
+    /**
+     * Like {@link #isDue}, for a shard. After a crash of all nodes, its last entry shows up to which revision it has
+     * lost no write. Never blocks.
+     */
+    public static boolean isDueInShard(StateMachine state) {
+        return isIdle(state) && state.clusterLevel() >= ClusterLevel.VERSION_0_7;
+    }
+
+    private static boolean isIdle(StateMachine state) {
+        return state.log().clock().micros() - state.log().state().timeMicros() >= ENTRY_MICROS
+                && !state.isWithinWrite();
     }
 
     /** Returns whether there are users, whose secrets may expire, or keys with a deadline. */

@@ -13,8 +13,8 @@ public final class LostRevisions {
     private LostRevisions() {}
 
     /**
-     * Returns whether keys may have been rolled back behind a revision that a client has seen. A merged shard knows
-     * only where the gaps of its source end, so a shard counts all revisions before the {@link #end}.
+     * Returns whether keys may have been rolled back behind a revision that a client has seen. A shard counts all
+     * revisions before the {@link #end}, since its locks tell other shards only that number.
      */
     public static boolean contain(StateMachine state, long revision) {
         return state.shard() != 0 ? revision < end(state) : state.gaps().around(revision) != null;

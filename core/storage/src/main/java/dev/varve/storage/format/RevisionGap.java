@@ -14,11 +14,12 @@ import org.jspecify.annotations.Nullable;
  *
  * @param start the last revision before the gap
  * @param end the first position after the gap. The next write has a higher revision
- * @param recovery identifies the {@linkplain #recovery(long, int, int) recovery} of a shard, or is {@link #RESTART}
+ * @param recovery identifies the last {@linkplain #recovery(long, int, int) recovery} of a shard, or is
+ *     {@link #RESTART}
  */
 public record RevisionGap(long start, long end, long recovery) {
 
-    /** Stands in place of a recovery, for a gap in a store without shards. */
+    /** Stands in place of a recovery, in a store that has had none. */
     public static final long RESTART = 0;
 
     /** The first byte of the keys. */

@@ -4,6 +4,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.LostSpans;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.RevisionGap;
 import java.io.IOException;
@@ -29,6 +30,9 @@ public final class RevisionGaps {
     private static final Logger logger = LoggerFactory.getLogger(RevisionGaps.class);
 
     private final ConcurrentNavigableMap<Long, RevisionGap> byEnd = new ConcurrentSkipListMap<>();
+
+    /** The gaps of the shards that merges have taken keys from. */
+    private volatile LostSpans ofSources = LostSpans.NONE;
 
     /** Reads the rows of a store. If they are damaged, all revisions before the present one count as lost. */
     public void load(RangeReader rows) {
@@ -59,6 +63,8 @@ public final class RevisionGaps {
         RevisionGap gap = RevisionGap.of(key, value);
         if (gap != null) {
             byEnd.put(gap.end(), gap);
+        } else if (LostSpans.isKey(key)) {
+            ofSources = LostSpans.decode(value);
         }
     }
 
@@ -81,13 +87,29 @@ public final class RevisionGaps {
                 : new RevisionFrame(Math.max(gap.end() + 1, usual.leastRevision()), usual.settledLimit());
     }
 
-    /** Adds an empty gap to a write whose revision exceeds an end, unless the {@link #end} is that high already. */
-    public void raiseEnd(long end, FrameEncoder frames) {
-        if (end > end()) {
-            long recovery = byEnd.isEmpty()
-                    ? RevisionGap.RESTART
-                    : byEnd.lastEntry().getValue().recovery();
-            var _ = record(new RevisionGap(end, end, recovery), null, frames, false);
+    /** Returns the gap of a shard whose cluster has started. It keeps the identity of the last recovery. */
+    public RevisionGap ofStart(long start, long end) {
+        Map.Entry<Long, RevisionGap> newest = byEnd.lastEntry();
+        return new RevisionGap(
+                start,
+                end,
+                newest == null ? RevisionGap.RESTART : newest.getValue().recovery());
+    }
+
+    /** Returns the revisions of which the keys of this store may lack a write. */
+    public LostSpans lost() {
+        return ofSources.with(byEnd.values().stream(), GAPS_MAX);
+    }
+
+    /** Returns whether a revision is among the {@link #lost} ones. */
+    public boolean mayHaveLost(long revision) {
+        return around(revision) != null || ofSources.contains(revision);
+    }
+
+    /** Adds the {@link #lost} revisions of a merge's source to the write that decides the merge. */
+    public void inherit(LostSpans ofSource, FrameEncoder frames) {
+        if (!ofSource.isEmpty()) {
+            ofSources.with(ofSource.spans().stream(), GAPS_MAX).addTo(frames);
         }
     }
 
@@ -102,10 +124,10 @@ public final class RevisionGaps {
         return newest != null && newest.getValue().recovery() == recovery;
     }
 
-    /** Returns the end of the newest gap, or 0. */
+    /** Returns the end of the {@link #lost} revisions, or 0. */
     public long end() {
         Map.Entry<Long, RevisionGap> newest = byEnd.lastEntry();
-        return newest == null ? 0 : newest.getKey();
+        return Math.max(newest == null ? 0 : newest.getKey(), ofSources.end());
     }
 
     /** Returns the newest gap that has a revision, or null. The gaps of a shard may overlap. */

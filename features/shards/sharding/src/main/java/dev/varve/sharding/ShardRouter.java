@@ -101,6 +101,7 @@ public final class ShardRouter {
         this.drain = new RootDrain<>(
                 () -> root().requests().router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), this::begin);
         host.findLeadersBy(this::knowsLeader, this::leader, this::doubt);
+        host.raiseBeforeStop(calls, this::floor);
         shards.onChange(this::dropGone);
         host.nodeHost().listen(new NodeHost.Listener() {
             @Override

@@ -156,31 +156,122 @@ class ShardedLostWritesTest {
         }
     }
 
+    /** Starts the shards 1 and 2, which meet at "m". */
+    private static ShardedCluster startTwoShards(Path data) throws IOException {
+        ShardedCluster cluster = ShardedCluster.start(data, 3, "m");
+        for (String node : cluster.nodes()) {
+            until(
+                    node + " has the level",
+                    () -> cluster.host(node).replicas().stream()
+                            .allMatch(replica -> replica.level() == ClusterLevel.HIGHEST));
+        }
+        return cluster;
+    }
+
+    private static ShardedCluster restart(Path data) throws IOException {
+        ShardedCluster cluster = new ShardedCluster(data, 3, options -> options);
+        cluster.startAll();
+        return cluster;
+    }
+
+    private static void assertReadsAreRefused(InetSocketAddress server, String prefix, String revision) {
+        for (String target : List.of("/v1/key?key=" + prefix, "/v1/keys?prefix=" + prefix, "/v1/keys?prefix=")) {
+            assertThat(readAfter(server, target, revision).text()).as(target).contains("may have been lost");
+        }
+    }
+
+    private static void assertReadsPass(InetSocketAddress server, String revision) {
+        for (String target : List.of("/v1/key?key=apple", "/v1/key?key=price", "/v1/keys?prefix=")) {
+            Answer answer = readAfter(server, target, revision);
+            assertThat(answer.status()).as(answer.text()).isEqualTo(200);
+        }
+    }
+
     @Test
     void allNodesOfAClusterWithShardsStartOnOldCopies() throws IOException {
         Path data = directory.resolve("data");
         String kept;
-        try (ShardedCluster cluster = ShardedCluster.start(data, 3, "m")) {
-            until(
-                    "the root has the level",
-                    () -> cluster.server("a").served().replica().level() == ClusterLevel.HIGHEST);
-            kept = put(cluster.http("a"), "price", "10");
+        try (ShardedCluster cluster = startTwoShards(data)) {
+            put(cluster.http("a"), "apple", "1");
+            kept = put(cluster.http("c"), "price", "10");
+            cluster.nodes().forEach(cluster::stop); // Shard 1 is idle, and the last node has no majority.
         }
         copy(data, directory.resolve("copy"));
         String lost;
-        try (ShardedCluster cluster = new ShardedCluster(data, 3, options -> options)) {
-            cluster.startAll();
+        try (ShardedCluster cluster = restart(data)) {
             lost = put(cluster.http("a"), "price", "20");
             assertResumes(cluster.http("a"), "", kept, lost);
+            assertResumes(cluster.http("b"), "apple", kept, put(cluster.http("a"), "apple", "2"));
+            assertReadsPass(cluster.http("b"), kept);
+            assertReadsPass(cluster.http("b"), lost);
+            assertOnlyNewWatchesHold(List.of(), cluster, "b");
         }
-        try (ShardedCluster cluster = new ShardedCluster(directory.resolve("copy"), 3, options -> options)) {
-            cluster.startAll();
-            assertWatchIsLost(cluster.http("a"), "", lost);
-            put(cluster.http("a"), "price", "99");
-            assertWatchIsLost(cluster.http("a"), "price", lost);
-            assertResumes(cluster.http("a"), "", kept, "\"99\"");
-            assertThat(readAfter(cluster.http("a"), "/v1/key?key=price", kept).status())
-                    .isEqualTo(200);
+        try (ShardedCluster cluster = restart(directory.resolve("copy"))) {
+            InetSocketAddress server = cluster.http("a");
+            assertReadsAreRefused(server, "price", lost);
+            assertWatchIsLost(server, "", lost);
+            assertPutBack(server, kept, lost);
+            assertResumes(server, "", kept, "\"99\"");
+
+            cluster.split("p");
+            assertReadsAreRefused(server, "price", lost);
+            assertWatchIsLost(server, "price", lost);
+            assertReadsPass(server, kept);
+        }
+    }
+
+    @Test
+    void theCopiesOfTheShardsAreFromDifferentMoments() throws IOException {
+        Path data = directory.resolve("data");
+        Path copy = directory.resolve("copy");
+        String kept;
+        try (ShardedCluster cluster = startTwoShards(data)) {
+            put(cluster.http("a"), "apple", "1");
+            kept = put(cluster.http("a"), "price", "1".repeat(200_000)); // The smaller shard is the source of a merge.
+        }
+        copy(data, copy);
+        String later;
+        try (ShardedCluster cluster = restart(data)) {
+            put(cluster.http("a"), "apple", "2");
+            later = put(cluster.http("a"), "price", "20");
+        }
+        for (String node : HttpCluster.NODES) {
+            Path first = Path.of(node, "shards", "1");
+            Files.move(data.resolve(first), directory.resolve(node));
+            Files.move(copy.resolve(first), data.resolve(first));
+        }
+        try (ShardedCluster cluster = restart(data)) {
+            InetSocketAddress server = cluster.http("b");
+            assertWatchIsLost(server, "", later);
+            assertReadsAreRefused(server, "apple", later);
+            assertThat(readAfter(server, "/v1/key?key=price", later).text()).isEqualTo("20");
+            assertResumes(server, "price", later, put(server, "price", "2".repeat(200_000)));
+            assertReadsPass(server, kept);
+
+            cluster.merge(1, 2);
+            cluster.split("b");
+            assertReadsAreRefused(server, "apple", later);
+        }
+        try (ShardedCluster cluster = restart(data)) {
+            InetSocketAddress server = cluster.http("c");
+            assertReadsAreRefused(server, "apple", later);
+            assertWatchIsLost(server, "", later);
+            assertReadsPass(server, kept);
+        }
+    }
+
+    @Test
+    void aCrashOfAllNodesKeepsThePositionOfAListing() throws IOException {
+        String listed;
+        try (ShardedCluster cluster = startTwoShards(directory)) {
+            put(cluster.http("a"), "apple", "1");
+            put(cluster.http("a"), "price", "10");
+            listed = call(cluster.http("a"), "GET /v1/keys?prefix=", "").header("varve-revision");
+            cluster.nodes().forEach(cluster::kill);
+        }
+        try (ShardedCluster cluster = restart(directory)) {
+            assertReadsPass(cluster.http("b"), listed);
+            assertResumes(cluster.http("b"), "", listed, put(cluster.http("c"), "apple", "2"));
         }
     }
 
@@ -278,6 +369,8 @@ class ShardedLostWritesTest {
 
             cluster.merge(1, 2);
             assertOnlyNewWatchesHold(heldLonger, cluster, outsider);
+            assertReadsAreRefused(remote, "x", lost);
+            assertThat(readAfter(remote, "/v1/key?key=x", kept).status()).isEqualTo(200);
 
             List<String> returning = nodes.subList(1, 3);
             cluster.nodes().stream().filter(node -> !returning.contains(node)).forEach(cluster::stop);

@@ -105,7 +105,6 @@ public final class ShardLogs implements RemoteRanges {
         });
         PageCall.PAGE.serve(host, (replica, request) -> PageCall.answer(logs, replica, request));
         ShardRevisions.REVISION.serve(host, (replica, after) -> ShardRevisions.answer(logs, replica, after));
-        LostPositions.REACHED.serve(host, (replica, position) -> LostPositions.answer(logs, replica, position));
         logs.pastStrings.serve(host);
         node.handover().expect(logs, shards::isSharded, shards::learn, shards::onChange);
     }
@@ -159,7 +158,10 @@ public final class ShardLogs implements RemoteRanges {
         }
         return !isFrozen(hosted)
                 && (hosted.isServing()
-                        || (position != LogFeed.NOW && replica.store().revision() > position && hosted.hasUsers()));
+                        || (position != LogFeed.NOW
+                                && replica.store().revision() > position
+                                && hosted.knowsGaps()
+                                && hosted.hasUsers()));
     }
 
     /**

@@ -62,16 +62,8 @@ final class WatchStart {
     private void confirmed(List<RangeLogs.Confirmed> shards, @Nullable ServiceException failure) {
         if (failure != null) {
             outcome.refused(failure);
-        } else if (fromNow) {
-            place(shards);
         } else {
-            LostPositions.check(logs, tenant, shards, position, lost -> {
-                if (lost == null) {
-                    place(shards);
-                } else {
-                    outcome.refused(lost);
-                }
-            });
+            place(shards);
         }
     }
 

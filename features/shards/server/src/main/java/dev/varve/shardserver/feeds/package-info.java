@@ -10,7 +10,7 @@
  *   <li>{@code Lineage} says which shard has the keys of a feed at each revision.
  *   <li>{@link dev.varve.shardserver.feeds.ShardLogs} has what all readers of a node share. That includes the {@code
  *       ShardRevisions} of each shard: its ReadIndex rounds, its raises, and the wait for its next write.
- *   <li>{@code WatchStart} finds the position at which a watch begins, unless it is among the {@code LostPositions}.
+ *   <li>{@code WatchStart} finds the position at which a watch begins.
  *   <li>{@code PageCall} fetches a page from any replica, and {@code PastStrings} a chunked string.
  * </ol>
  */

@@ -57,8 +57,6 @@ class FeedBytesTest {
         question("question for a round", ShardRevisions.REVISION, ShardRevisions.CURRENT);
         question("question for a later revision", ShardRevisions.REVISION, 3L);
         answer("revision", ShardRevisions.REVISION, new RangeLogs.Confirmed(4, Descriptor.UNSHARDED));
-        question("question for a reached revision", LostPositions.REACHED, 3L);
-        answer("reached revision", LostPositions.REACHED, 4L);
         GoldenFile.compare("feeds.txt", lines.toString());
     }
 

@@ -5,7 +5,6 @@ import dev.varve.sequencer.PendingCommand;
 import dev.varve.sequencer.Role;
 import dev.varve.sequencer.Sender;
 import dev.varve.sequencer.ShardSteps;
-import dev.varve.sequencer.StateReader;
 import dev.varve.sequencer.SystemRows;
 import dev.varve.sequencer.Write;
 import dev.varve.sequencer.shards.AttemptId;
@@ -16,6 +15,7 @@ import dev.varve.sequencer.shards.Merge;
 import dev.varve.sequencer.shards.MergePlan;
 import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.sharding.protocol.LockSet;
+import dev.varve.sharding.protocol.PageReply;
 import dev.varve.sharding.protocol.Setback;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.storage.KeyRange;
@@ -24,6 +24,7 @@ import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.LostSpans;
 import dev.varve.storage.format.SplitMark;
 import java.util.List;
 import java.util.Objects;
@@ -69,9 +70,6 @@ final class MergeAttempt implements Role, LockSet.Owner {
     final PendingCommand command;
 
     private State state = State.LOCKING;
-
-    /** The {@link StateReader#lostEnd} of the source, once it is locked. */
-    private long sourceLostEnd;
 
     /** Continues the locking when the command is first in the target again; null before its first turn. */
     private @Nullable Runnable entered;
@@ -180,11 +178,6 @@ final class MergeAttempt implements Role, LockSet.Owner {
             giveUp("shard " + merge.source() + " has changed");
             return;
         }
-        sourceLostEnd = locked.getFirst().lostEnd();
-        if (sourceLostEnd == Long.MAX_VALUE) {
-            giveUp("shard " + merge.source() + " has not finished its recovery");
-            return;
-        }
         state = State.PREPARING;
         leader.after(FROZEN_MILLIS, () -> giveUp("shard " + merge.source() + " has not sent its last writes in time"));
         steps.later(() -> locks.freeze(plan.source().retiredAsSource(merge), then(this::drain)));
@@ -202,32 +195,30 @@ final class MergeAttempt implements Role, LockSet.Owner {
 
     // ---- Decide ----
 
-    /**
-     * Called when the copy equals the frozen source.
-     *
-     * @param expiryMicros the source's {@link ExpiryTime}
-     */
-    void drained(long expiryMicros) {
+    /** Called when the copy equals the frozen source. */
+    void drained(PageReply.Needs source) {
+        long expiryMicros = source.expiryMicros();
         long nowMicros = steps.state().clusterMicros();
         if (state != State.DRAINING) {
             return;
         } else if (nowMicros < expiryMicros) {
-            leader.after(CLOCK_MILLIS, () -> drained(expiryMicros));
+            leader.after(CLOCK_MILLIS, () -> drained(source));
             return;
         }
         state = State.DECIDING;
         // No expiry time of this shard exceeds its clock. So the clock is the later of both times, or later still.
-        SystemRows rows = frames -> addDecision(expiryMicros == 0 ? frames : new ExpiryTime(nowMicros).addTo(frames));
+        SystemRows rows = frames ->
+                addDecision(expiryMicros == 0 ? frames : new ExpiryTime(nowMicros).addTo(frames), source.lost());
         steps.dropSlowRuns();
         steps.proposer().exceed(locks.revision());
         steps.propose(command, rows);
     }
 
-    private FrameEncoder addDecision(FrameEncoder frames) {
+    private FrameEncoder addDecision(FrameEncoder frames, LostSpans lostBySource) {
         byte[] row = new DecisionRow(id, List.of(merge.source())).encode();
         Intake.addDelete(merge.first().addTo(retired.addTo(frames)))
                 .add(FrameKind.PUT, false, Frames.SYSTEM, DecisionRow.key(id), row);
-        steps.state().raiseLostEnd(sourceLostEnd, frames); // A WATCH of the source may precede its recovery.
+        steps.state().inheritLost(lostBySource, frames);
         return new SplitMark(merge.merged(), null).addTo(frames);
     }
 

@@ -402,7 +402,7 @@ final class MergeTarget {
                 && page.next().revision() >= wanted
                 && page.next().isScanned()) {
             round++;
-            attempt.drained(copy.expiryMicros);
+            attempt.drained(page.needs());
         } else {
             pull();
         }

@@ -82,8 +82,11 @@ public final class SourcePages {
         if (hasLog && !page.isFull()) {
             next = new Position(revision, 0, page.scan(state, from.cursor(), revision, reserve));
         }
-        PageReply.Needs needs =
-                new PageReply.Needs(state.clusterLevel(), ExpiryTime.at(store, revision), usersRevision.getAsLong());
+        PageReply.Needs needs = new PageReply.Needs(
+                state.clusterLevel(),
+                ExpiryTime.at(store, revision),
+                usersRevision.getAsLong(),
+                state.gaps().lost());
         return new PageReply.Page(page.finish(), next, hasLog && next.isScanned(), page.scannedBytes(), needs);
     }
 

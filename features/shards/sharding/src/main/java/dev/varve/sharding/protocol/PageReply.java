@@ -4,6 +4,7 @@ import dev.varve.sequencer.shards.Intake;
 import dev.varve.sequencer.shards.RowReader;
 import dev.varve.sequencer.shards.RowWriter;
 import dev.varve.sequencer.shards.Slice;
+import dev.varve.storage.format.LostSpans;
 import java.nio.ByteBuffer;
 
 /** The answer to a {@link PageRequest}: {@code docs/formats/raft-messages.md}. Immutable. */
@@ -22,9 +23,11 @@ public sealed interface PageReply {
         /** Returns the bytes for a message. */
         public byte[] encode() {
             byte[] head = head();
-            return ByteBuffer.allocate(head.length + changes.frames().length)
+            byte[] tail = tail();
+            return ByteBuffer.allocate(head.length + changes.frames().length + tail.length)
                     .put(head)
                     .put(changes.frames())
+                    .put(tail)
                     .array();
         }
 
@@ -33,6 +36,17 @@ public sealed interface PageReply {
             RowWriter out = next.write(new RowWriter()).u8(isCurrent ? 1 : 0).i64(scannedBytes);
             out.i32(needs.level).i64(needs.expiryMicros).i64(needs.usersRevision);
             return out.i32(changes.frames().length).finish();
+        }
+
+        /** Returns the bytes that follow the frames. A shard below level 10 has none. */
+        public byte[] tail() {
+            byte[] lost = needs.lost.encode();
+            return lost.length == 0
+                    ? lost
+                    : ByteBuffer.allocate(Integer.BYTES + lost.length)
+                            .putInt(lost.length)
+                            .put(lost)
+                            .array();
         }
 
         /**
@@ -53,8 +67,12 @@ public sealed interface PageReply {
             Intake.Position next = Intake.Position.read(in);
             boolean isCurrent = in.u8() != 0;
             long scannedBytes = in.i64();
-            Needs needs = new Needs(in.i32(), in.i64(), in.i64());
+            int level = in.i32();
+            long expiryMicros = in.i64();
+            long usersRevision = in.i64();
             byte[] frames = in.bytes();
+            LostSpans lost = in.hasMore() ? LostSpans.decode(in.bytes()) : LostSpans.NONE;
+            Needs needs = new Needs(level, expiryMicros, usersRevision, lost);
             Slice.forEach(ByteBuffer.wrap(frames), _ -> {}); // Verifies the checksums.
             return new Page(new Slice(frames, false), next, isCurrent, scannedBytes, needs);
         }
@@ -65,8 +83,9 @@ public sealed interface PageReply {
      *
      * @param expiryMicros the time up to which deadlines have passed
      * @param usersRevision the revision of the root in the row of users
+     * @param lost the revisions of which the source may lack a write
      */
-    record Needs(int level, long expiryMicros, long usersRevision) {}
+    record Needs(int level, long expiryMicros, long usersRevision, LostSpans lost) {}
 
     /** The log no longer has the position. */
     record Compacted() implements PageReply {}

@@ -15,10 +15,13 @@ import dev.varve.sequencer.Outcome;
 import dev.varve.sequencer.Sender;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.leader.ShardLeader;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.RevisionGap;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
 import java.util.List;
@@ -89,6 +92,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         this.ticker = node.environment().ticker();
         this.users = users;
         this.time = new ShardTime(raft(), transport, root::micros, this::mayDecide);
+        raft().skipAtStart(this::gapOfStart);
         // The root obeys --max-level. A shard copies any level that the root has.
         this.levels = new LevelRequests(
                 host.peers(),
@@ -227,11 +231,33 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         logGap();
     }
 
-    /** Any entry records the gap of a recovery, but no client may be writing. */
+    /**
+     * Any entry records a gap that is due, but no client may be writing. An idle shard also logs an entry now and then,
+     * since its next gap begins at its last entry.
+     */
     private void logGap() {
-        if (raft().awaitsGap() && !store().state().isWithinWrite()) {
+        StateMachine state = store().state();
+        boolean isDue = raft().awaitsGap()
+                || (!isRetired() && (state.visibleRevision() < root.lastStart() || ClusterTime.isDueInShard(state)));
+        if (isDue && !state.isWithinWrite()) {
             raft().logTime(leadingTerm());
         }
+    }
+
+    /** Returns whether this replica has applied no entry since the start of the cluster, and so lacks that gap. */
+    private boolean precedesStart() {
+        return store().state().visibleRevision() < root.clusterStart() && !isRetired();
+    }
+
+    /** The lost finish of a prepared row can have any commit revision above the settled one. */
+    private @Nullable RevisionGap gapOfStart() {
+        if (!precedesStart() || level() < ClusterLevel.VERSION_0_7) {
+            return null;
+        }
+        StateMachine state = store().state();
+        long visible = state.visibleRevision();
+        boolean isPrepared = ShardParts.view(this).prepared().mayHave(KeyRange.all(), visible);
+        return state.gaps().ofStart(isPrepared ? state.settledRevision() : visible, root.clusterStart());
     }
 
     /** Copies the level of the root if that is higher. Called on the leader, and repeated after a failure. */
@@ -269,7 +295,12 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     /** Replicas that return after a recovery of their shard may have a majority, and must not answer for it. */
     @Override
     public boolean isServing() {
-        return super.isServing() && root.hasTime() && !isOutdated();
+        return super.isServing() && !isOutdated();
+    }
+
+    @Override
+    public boolean knowsGaps() {
+        return super.knowsGaps() && root.hasTime() && !precedesStart();
     }
 
     @Override

@@ -40,7 +40,7 @@ final class MergePages implements MergeHost {
                     MessageIds.MERGE_PAGE,
                     Codec.of(PageRequest::encode, PageRequest::decode),
                     Codec.<PageReply.Page>largeOrFailure(
-                            page -> List.of(page.head(), page.changes().frames()), PageReply.Page::decode))
+                            page -> List.of(page.head(), page.changes().frames(), page.tail()), PageReply.Page::decode))
             .repeatable()
             .retryingIf(failure -> !is(Kind.INVALID_ARGUMENT, failure));
 

@@ -26,6 +26,7 @@ final class RootView implements RootUsers {
     private volatile @Nullable RootReplica ahead;
 
     private volatile boolean hasTime;
+    private volatile long clusterStart;
 
     RootView(RootReplica root) {
         this.latest = root;
@@ -84,11 +85,25 @@ final class RootView implements RootUsers {
         return hasTime;
     }
 
+    /**
+     * Returns the revision at which the cluster had last started when this node got the time; 0 before that. The files
+     * of the nodes may be old copies that lack writes below it. Each write since has a higher revision.
+     */
+    long clusterStart() {
+        return clusterStart;
+    }
+
+    /** Like {@link #clusterStart}, but also counts a start of the root's voters while this node was running. */
+    long lastStart() {
+        return furthest().store().state().gaps().end();
+    }
+
     /** Asks the root's leader to log its time. Retries until this node has applied that, or the transport is closed. */
     void askForTime(RaftTransport transport) {
         RootReplica root = latest;
         root.awaitTime(root.store().state().environment().ticker().nanos() + ROUND_NANOS, failure -> {
             if (failure == null) {
+                clusterStart = lastStart();
                 hasTime = true;
             } else {
                 transport.schedule(() -> askForTime(transport), RETRY_MILLIS);

@@ -14,6 +14,7 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sequencer.users.Users;
 import dev.varve.sharding.protocol.PreparedKeys;
+import dev.varve.sharding.protocol.ShardCalls;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -32,6 +33,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -64,6 +66,7 @@ public final class ShardHost implements HostedGroups {
     private volatile BooleanSupplier knowsLeader = () -> false;
     private volatile IntFunction<@Nullable String> leaders = _ -> null;
     private volatile IntConsumer doubts = _ -> {};
+    private volatile Runnable beforeStop = () -> {};
 
     /** Null until the root has started on the present port. No shard starts before. Written under the monitor. */
     private volatile @Nullable RootView root;
@@ -587,6 +590,16 @@ public final class ShardHost implements HostedGroups {
                 .<Runnable>map(replica -> replica.peers()::stepAside)
                 .toList();
         sideBySide(transfers, ofRoot);
+        beforeStop.run();
+    }
+
+    /**
+     * Lets this node raise its shards before it stops; see {@link LastRaise}.
+     *
+     * @param answered returns at least each revision that a client has got from any node
+     */
+    public void raiseBeforeStop(ShardCalls calls, LongSupplier answered) {
+        beforeStop = () -> LastRaise.ofAll(running(), peers(), calls, Math.max(answered.getAsLong(), clusterMicros()));
     }
 
     @Override

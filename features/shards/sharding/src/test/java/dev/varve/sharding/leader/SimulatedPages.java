@@ -15,6 +15,7 @@ import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.LostSpans;
 import dev.varve.storage.index.IndexKey;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -103,7 +104,7 @@ final class SimulatedPages implements MergeHost {
                 next,
                 hasLog && next.isScanned(),
                 page.scannedBytes(),
-                new PageReply.Needs(0, store.loggedMicros(), 0));
+                new PageReply.Needs(0, store.loggedMicros(), 0, LostSpans.NONE));
     }
 
     private static byte[] scan(PageBuilder page, SimulatedStore store, Position from) {

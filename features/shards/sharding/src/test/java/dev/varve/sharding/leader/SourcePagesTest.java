@@ -22,6 +22,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.LostSpans;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.io.Environment;
@@ -143,7 +144,7 @@ class SourcePagesTest {
                 assertThat(reserved.getMax()).as("for a record of the log").isGreaterThan(VALUE_BYTES);
             }
             assertThat(page.changes().frames().length).isLessThan(BATCH_BYTES + VALUE_BYTES + 1000);
-            assertThat(page.needs()).isEqualTo(new PageReply.Needs(store.state().clusterLevel(), 5, 7));
+            assertThat(page.needs()).isEqualTo(new PageReply.Needs(store.state().clusterLevel(), 5, 7, LostSpans.NONE));
             ByteBuffer frames = ByteBuffer.wrap(page.changes().frames());
             Slice.forEach(frames, this::deleteRange);
             Set<String> changed = new HashSet<>();

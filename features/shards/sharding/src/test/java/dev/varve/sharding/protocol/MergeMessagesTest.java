@@ -15,6 +15,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.LostSpans;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
@@ -57,7 +58,8 @@ class MergeMessagesTest {
         String positionBytes = "0000000000000005" + "0000000000000006" + "000000016e";
         Slice changes = Slice.of(source.addTo(new FrameEncoder(0)), false);
         byte[] request = new PageRequest(plan, position, 7).encode();
-        byte[] page = new PageReply.Page(changes, position, true, 7, new PageReply.Needs(9, 10, 11)).encode();
+        byte[] page =
+                new PageReply.Page(changes, position, true, 7, new PageReply.Needs(9, 10, 11, LostSpans.NONE)).encode();
 
         assertThat(hex(request)).isEqualTo(hex(plan.encode()) + positionBytes + "0000000000000007");
         assertThat(hex(page))

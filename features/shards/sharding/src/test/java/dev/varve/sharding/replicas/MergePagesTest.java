@@ -9,6 +9,9 @@ import dev.varve.sharding.protocol.PageReply.Needs;
 import dev.varve.sharding.protocol.PageReply.Page;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.LostSpans;
+import dev.varve.storage.format.RevisionGap;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class MergePagesTest {
@@ -16,7 +19,8 @@ class MergePagesTest {
     @Test
     void anAnswerHasTheBytesOfItsPage() {
         FrameEncoder frames = new FrameEncoder(0).put(true, Frames.USER, new byte[] {1}, new byte[300_000], 5, 0, 3);
-        Page page = new Page(Slice.of(frames, false), Intake.Position.START, true, 7, new Needs(9, 5, 4));
+        Needs needs = new Needs(10, 5, 4, new LostSpans(List.of(new RevisionGap(2, 3, RevisionGap.RESTART))));
+        Page page = new Page(Slice.of(frames, false), Intake.Position.START, true, 7, needs);
         Codec<Page> codec = MergePages.PAGE.answer();
 
         byte[] bytes = codec.encoder().apply(page);
@@ -24,6 +28,7 @@ class MergePagesTest {
         assertThat(bytes).isEqualTo(Codec.BYTES.orFailure().encoder().apply(page.encode()));
         Page read = codec.decoder().apply(bytes);
         assertThat(read.encode()).isEqualTo(page.encode());
+        assertThat(read.needs()).isEqualTo(needs);
         assertThat(read.changes().addTo(new FrameEncoder(0)).payload()).isEqualTo(frames.payload());
     }
 
