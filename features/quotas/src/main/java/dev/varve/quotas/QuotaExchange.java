@@ -102,7 +102,8 @@ final class QuotaExchange {
         BodyWriter question = new BodyWriter(Long.BYTES * hashes.length + 64).u8(READS);
         return peers.askOthers(
                         Questions.Topic.QUOTAS,
-                        QuotaReport.writeNumbers(question.shortBytes(meter.quota().prefix()), hashes)
+                        QuotaReport.writeNumbers(
+                                        question.shortBytes(meter.quota().prefix()), hashes)
                                 .bytes())
                 .thenApply(answers -> {
                     long[] latest = ownReads(meter, hashes);
@@ -129,7 +130,8 @@ final class QuotaExchange {
         if (kind == READS) {
             Ledger ledger = keeper.ledger(in.shortBytes());
             long[] times = ownReads(ledger == null ? null : ledger.meter, QuotaReport.readNumbers(in));
-            return QuotaReport.writeNumbers(new BodyWriter(question.length), times).bytes();
+            return QuotaReport.writeNumbers(new BodyWriter(question.length), times)
+                    .bytes();
         } else if (kind != REPORTS) {
             return new byte[0];
         }

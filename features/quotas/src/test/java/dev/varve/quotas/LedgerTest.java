@@ -49,7 +49,8 @@ final class LedgerTest {
 
     private void send(Ledger from, String node, Ledger to) {
         QuotaReport report = from.beginExchange();
-        byte[] message = QuotaReport.writeAll(new BodyWriter(1), List.of(report)).bytes();
+        byte[] message =
+                QuotaReport.writeAll(new BodyWriter(1), List.of(report)).bytes();
         to.merge(node, QuotaReport.readAll(new BodyReader(message)).getFirst(), now);
         from.endExchange(report);
     }
@@ -131,7 +132,8 @@ final class LedgerTest {
     @Test
     void aReportOfVersion04IsOneWithoutTheLastingBytes() {
         count(a, WHOLE, 300, 0);
-        byte[] message = QuotaReport.writeAll(new BodyWriter(1), List.of(a.report())).bytes();
+        byte[] message =
+                QuotaReport.writeAll(new BodyWriter(1), List.of(a.report())).bytes();
         byte[] old = Arrays.copyOf(message, message.length - Long.BYTES);
         b.merge("a", QuotaReport.readAll(new BodyReader(old)).getFirst(), now);
         assertThat(b.use(now).evictableBytes()).isEqualTo(300 * MIB);

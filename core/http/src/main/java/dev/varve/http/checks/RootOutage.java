@@ -38,8 +38,9 @@ public final class RootOutage {
     /** Names the nodes to start. Names the recovery only if the cluster {@link #lacksMajority}. */
     public static String remedy(ClusterStatus status) {
         List<String> silent = silent(status);
-        String start =
-                silent.isEmpty() ? "Check the network between the --raft addresses of the nodes." : FindingText.start(silent);
+        String start = silent.isEmpty()
+                ? "Check the network between the --raft addresses of the nodes."
+                : FindingText.start(silent);
         return lacksMajority(status)
                 ? "Too few voters work to elect a leader. " + start + " " + recovery(status)
                 : "An election takes a few seconds, and needs most voters; 'varve cluster status' shows them. " + start;

@@ -29,8 +29,8 @@ public final class StoreChecks {
                 REQUESTS_FAIL,
                 WARNING,
                 node,
-                "Requests fail on " + node + ": about " + FindingText.count(Math.max(1, Math.round(failures)), "request")
-                        + " a second.",
+                "Requests fail on " + node + ": about "
+                        + FindingText.count(Math.max(1, Math.round(failures)), "request") + " a second.",
                 "'varve top' shows the load, and 'varve slow' where requests wait. The log of " + node
                         + " and the metric varve_requests_total name the errors."));
     }

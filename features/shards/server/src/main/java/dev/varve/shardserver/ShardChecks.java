@@ -161,7 +161,8 @@ final class ShardChecks {
         String cause = switch (state) {
             case "silent" -> ", which is away.";
             case "missing" -> ", which lacks the data.";
-            default -> trouble == null ? ", where it has failed." : ", where it has failed: " + FindingText.stopped(trouble);
+            default ->
+                trouble == null ? ", where it has failed." : ", where it has failed: " + FindingText.stopped(trouble);
         };
         String first = switch (state) {
             case "silent" ->
@@ -317,7 +318,8 @@ final class ShardChecks {
                 "shard-users-unchecked",
                 NOTE,
                 null,
-                FindingText.shards(unknown) + " cannot be asked for the last change of users without a leader. If that change"
+                FindingText.shards(unknown)
+                        + " cannot be asked for the last change of users without a leader. If that change"
                         + " succeeded, every shard has it.",
                 "If it failed, a removed user or secret may still work on nodes that are cut off. Stop these nodes."));
     }
@@ -474,7 +476,8 @@ final class ShardChecks {
                 most.getValue() < LOAD_WARNING_PER_SECOND || !divisible ? NOTE : WARNING,
                 null,
                 "Shard " + id + " gets " + Math.round(100 * Math.min(1, most.getValue() / total))
-                        + "% of the load, with " + FindingText.count(Math.round(most.getValue()), "request") + " a second.",
+                        + "% of the load, with " + FindingText.count(Math.round(most.getValue()), "request")
+                        + " a second.",
                 divisible
                         ? "The balancer splits a shard that stays above 1,000 requests a second. Otherwise 'varve top"
                                 + " --once' shows the middle of its load. Split there with 'varve shards split KEY',"
