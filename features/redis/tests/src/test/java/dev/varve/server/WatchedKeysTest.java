@@ -110,7 +110,7 @@ class WatchedKeysTest {
                 RedisSocket subscriber = connect(server);
                 RedisSocket other = connect(server)) {
             run(subscriber, "SUBSCRIBE __keyevent@0__:del");
-            for (String setting : List.of("xKE", "KEA")) {
+            for (String setting : List.of("", "KEA")) {
                 run(other, "CONFIG SET notify-keyspace-events " + setting);
                 run(other, "MULTI|SINTERSTORE never none|RPUSH brief 1|LPOP brief|EXEC|SET last 1|DEL last");
 
