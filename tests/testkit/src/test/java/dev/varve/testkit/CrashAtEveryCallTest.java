@@ -119,7 +119,7 @@ class CrashAtEveryCallTest {
     private static void checkWithCrashOfTheRecovery(
             SimulatedDisk disk, ModelStore model, long mustSurvive, RandomGenerator random, CrashMode mode) {
         SimulatedEnvironment machine = SimulatedEnvironment.on(new SimulatedFileSystem(disk), mustSurvive);
-        int[] left = {1 + random.nextInt(12)};
+        int[] left = {1 + random.nextInt(30)};
         SimulatedDisk[] second = new SimulatedDisk[1];
         machine.files().watch(call -> {
             if (CallKind.CHANGES.contains(call.kind()) && --left[0] == 0) {

@@ -284,9 +284,13 @@ final class Scenario {
         CheckedStore.checkLeftOvers(machine);
     }
 
-    private static long revisionBefore(Store store, long revision) {
-        RevisionGap gap = store.state().gaps().around(revision - 1);
-        return gap == null ? revision - 1 : gap.start();
+    /** Returns the revision of the write before the probe. The end of a gap is no write, and lies outside the gap. */
+    private static long revisionBefore(Store store, long probe) {
+        if (probe == 1 || store.state().gaps().end() != probe - 1) {
+            return probe - 1;
+        }
+        RevisionGap gap = store.state().gaps().around(probe - 2);
+        return gap == null ? probe - 2 : gap.start();
     }
 
     private static void assertContents(Store store, ModelStore.View expected) {
