@@ -53,6 +53,7 @@ import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.EditHistory;
 import dev.varve.storage.versions.EntryHead;
 import dev.varve.storage.versions.Levels;
+import dev.varve.storage.versions.LogValueReader;
 import dev.varve.storage.versions.OldReaderWarning;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.ReadHorizon;
@@ -62,7 +63,6 @@ import dev.varve.storage.versions.RowListener;
 import dev.varve.storage.versions.RowOwners;
 import dev.varve.storage.versions.SnapshotExpiredException;
 import dev.varve.storage.versions.SnapshotRegistry;
-import dev.varve.storage.versions.ValueReader;
 import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
 import java.io.IOException;
@@ -147,7 +147,7 @@ public final class StateMachine implements Closeable {
         this.versions = new VersionSet(
                 options.memtableBytes(), Levels.of(known, found.levels()), node::isShared, node.stretchMemory());
         SnapshotRegistry snapshots = new SnapshotRegistry(environment.ticker(), options.snapshotAgeNanos());
-        ValueReader values = new ValueReader(segments);
+        LogValueReader values = new LogValueReader(segments);
         this.visible = new VisibleState(versions, snapshots, values, keys, seat.readThreads());
         this.history = new EditHistory(
                 environment.ticker(),

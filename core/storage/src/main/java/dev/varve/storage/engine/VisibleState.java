@@ -7,13 +7,13 @@ import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.log.ReadMode;
+import dev.varve.storage.versions.LogValueReader;
 import dev.varve.storage.versions.OldestReader;
 import dev.varve.storage.versions.RangeCover;
 import dev.varve.storage.versions.RangeLengths;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.SnapshotRegistry;
 import dev.varve.storage.versions.ValueFetcher;
-import dev.varve.storage.versions.ValueReader;
 import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
@@ -46,7 +46,7 @@ final class VisibleState implements Closeable {
 
     private final VersionSet versions;
     private final SnapshotRegistry snapshots;
-    private final ValueReader values;
+    private final LogValueReader values;
     private final KeyCache keys;
     private final ValueFetcher fetcher;
     private final RangeLengths rangeLengths = new RangeLengths();
@@ -63,7 +63,11 @@ final class VisibleState implements Closeable {
     private volatile boolean awaited;
 
     VisibleState(
-            VersionSet versions, SnapshotRegistry snapshots, ValueReader values, KeyCache keys, ReadThreads threads) {
+            VersionSet versions,
+            SnapshotRegistry snapshots,
+            LogValueReader values,
+            KeyCache keys,
+            ReadThreads threads) {
         this.versions = versions;
         this.snapshots = snapshots;
         this.values = values;

@@ -18,9 +18,9 @@ import dev.varve.storage.log.ValueSegments;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.Levels;
+import dev.varve.storage.versions.LogValueReader;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.RevisionGaps;
-import dev.varve.storage.versions.ValueReader;
 import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
 import java.util.function.Function;
@@ -63,7 +63,7 @@ public final class Background implements AutoCloseable {
             Log log,
             VersionSet versions,
             Function<TableInfo, TableReader> tables,
-            ValueReader values,
+            LogValueReader values,
             ValueSegments valueSegments,
             ReadHorizon readers,
             RevisionGaps gaps,

@@ -21,8 +21,8 @@ import dev.varve.storage.index.TableReader;
 import dev.varve.storage.log.ReadMode;
 import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.Levels;
+import dev.varve.storage.versions.LogValueReader;
 import dev.varve.storage.versions.ReadHorizon;
-import dev.varve.storage.versions.ValueReader;
 import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
@@ -68,7 +68,7 @@ public final class Repairer implements Closeable {
     private final Collector collector;
     private final TableMerger merger;
     private final ReadHorizon readers;
-    private final ValueReader values;
+    private final LogValueReader values;
     private final Function<TableInfo, TableReader> fresh;
     private final Damages damages;
     private final long tableBytes;
@@ -88,7 +88,7 @@ public final class Repairer implements Closeable {
             Collector collector,
             TableMerger merger,
             ReadHorizon readers,
-            ValueReader values,
+            LogValueReader values,
             Function<TableInfo, TableReader> fresh,
             Damages damages,
             long tableBytes,

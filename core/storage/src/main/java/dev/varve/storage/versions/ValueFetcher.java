@@ -24,11 +24,11 @@ public final class ValueFetcher implements RangeReader.Values {
 
     private static final int RUN_BYTES = 256 << 10;
 
-    private final ValueReader values;
+    private final LogValueReader values;
     private final ReadThreads threads;
     private final LongAdder fetchedBytes = new LongAdder();
 
-    public ValueFetcher(ValueReader values, ReadThreads threads) {
+    public ValueFetcher(LogValueReader values, ReadThreads threads) {
         this.threads = threads;
         this.values = values;
     }

@@ -63,7 +63,7 @@ class RangeReaderTest {
     private RangeReader reader(@Nullable String start, @Nullable String end, boolean ascending, long revision) {
         return new RangeReader(
                 versions,
-                new ValueFetcher(new ValueReader(new SegmentSet()), new ReadThreads()),
+                new ValueFetcher(new LogValueReader(new SegmentSet()), new ReadThreads()),
                 start == null ? null : key(start),
                 end == null ? null : key(end),
                 ascending,

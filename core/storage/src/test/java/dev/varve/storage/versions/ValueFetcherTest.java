@@ -56,7 +56,7 @@ class ValueFetcherTest {
 
     private final SegmentSet segments = new SegmentSet();
     private final ReadThreads readThreads = new ReadThreads();
-    private final ValueFetcher fetcher = new ValueFetcher(new ValueReader(segments), readThreads);
+    private final ValueFetcher fetcher = new ValueFetcher(new LogValueReader(segments), readThreads);
 
     /** The reads of the file: where each began, and how many bytes it asked for. */
     private final TreeMap<Long, Integer> reads = new TreeMap<>();

@@ -13,14 +13,14 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the values that index entries point to, and checks them against the index. Thread-safe. */
-public final class ValueReader {
+public final class LogValueReader {
 
     /** For all stores, since each reader may keep 64 KiB. */
     private static final ObjectPool<FrameReader> READERS = new ObjectPool<>(FrameReader::new);
 
     private final SegmentSet segments;
 
-    public ValueReader(SegmentSet segments) {
+    public LogValueReader(SegmentSet segments) {
         this.segments = segments;
     }
 
