@@ -29,8 +29,8 @@
  * <ul>
  *   <li><b>A put:</b> {@code WriteSequencer}, {@code PendingCommand}, {@code Admission}, {@code Decider}, {@code
  *       Overlay}, {@code Outbox}. A plain put needs no other group.
- *   <li><b>Conditions and operations:</b> {@code Run}, {@code WriteView}, {@code PriorState}, {@code SlowRuns}, {@code
- *       WaitingCommands}, {@code KeyClaims}.
+ *   <li><b>Conditions and operations:</b> {@code Condition}, {@code Run}, {@code WriteView}, {@code PriorState}, {@code
+ *       SlowRuns}, {@code WaitingCommands}, {@code KeyClaims}.
  *   <li><b>Expiry:</b> {@code KeyExpiry}, {@code ExpiryTime}, {@code DueKeys}, {@code EndKeys}, {@code OverdueKeys}.
  *   <li><b>Large writes:</b> {@code PieceWriter}, {@code UploadStep}, {@code RowSweeper}, {@code ValueMemory}.
  *   <li><b>Repeated requests:</b> {@code RequestTable}, {@code RequestId}, {@code RequestRecord}.

@@ -7,7 +7,8 @@
  * the handler.
  *
  * <p>{@code KeyEndpoints} has the routes of one key, and {@code RangeEndpoints} those of ranges. {@code
- * OriginalContract} has the short routes, such as {@code /put}. {@code PutHandler} takes each put.
+ * OriginalContract} has the short routes, such as {@code /put}. {@code PutHandler} takes each put, with the {@code
+ * Conditions} of its {@code If-} headers.
  *
  * <p>A handler calls {@link dev.varve.service}, which defines what a client can ask. A <em>write</em> becomes an
  * {@code Exchange}, which receives the outcome when the write is on the disk. The {@code KeyHandler} answers a
