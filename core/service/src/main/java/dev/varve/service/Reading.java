@@ -12,10 +12,12 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.memory.Allocator;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +33,9 @@ public class Reading implements ReadRequest {
 
     /** The successors of a root have such revisions, which are microseconds since 1970. */
     private static final long SPLIT_REVISION_MIN = 1L << 50;
+
+    /** The time of a replica may be as old as the last entry of an idle shard, which logs one each minute. */
+    private static final long AHEAD_MICROS_MAX = TimeUnit.MINUTES.toMicros(2);
 
     public final Caller caller;
     public final Replica replica;
@@ -108,7 +113,7 @@ public class Reading implements ReadRequest {
         });
     }
 
-    /** Refuses a least revision whose write this store may have lost. */
+    /** Refuses a least revision whose write this store may have lost, or that no shard can have reached. */
     public void requireNotLost() {
         RevisionToken least = terms.least();
         // The gaps of a root without keys contain revisions of its successors.
@@ -120,6 +125,18 @@ public class Reading implements ReadRequest {
                     "the write of revision " + least.revision() + " may have been lost, as by a recovery; read again"
                             + " without Varve-Min-Revision");
         }
+        if (least != null && isInFuture(least.revision())) {
+            throw new ServiceException(
+                    ServiceException.Kind.NO_LEADER,
+                    "the cluster has not reached revision " + least.revision() + "; its write may have been lost");
+        }
+    }
+
+    /** A shard awaits no revision, which may be that of another shard. But the revisions of all shards are times. */
+    private boolean isInFuture(long revision) {
+        return store.state().shard() != 0
+                && revision - AHEAD_MICROS_MAX > Math.max(store.revision(), replica.timeMicros())
+                && replica.level() >= ClusterLevel.VERSION_0_7;
     }
 
     private void whenConsistent(Runnable then) {

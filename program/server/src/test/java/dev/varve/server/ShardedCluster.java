@@ -150,6 +150,11 @@ public final class ShardedCluster implements AutoCloseable {
         dying.add(CompletableFuture.runAsync(() -> servers.stop(node), Thread::startVirtualThread));
     }
 
+    /** Lets a group start on old copies, whose log then differs from the one that it had. */
+    void forgetHistory() {
+        servers.invariants().forgetHistory();
+    }
+
     public VarveServer server(String node) {
         return servers.server(node);
     }

@@ -50,7 +50,7 @@ public interface ShardReplica extends Replica {
      */
     boolean isServing();
 
-    /** Returns false while the replica may have yet to apply the gap of a recovery, or of the cluster's start. */
+    /** Returns false while the replica may have yet to apply the gap of a recovery, or of a start. */
     boolean knowsGaps();
 
     /**

@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>A shard was recovered. Its gap starts at the settled revision, since a lost finish can have any higher commit
  *       revision.
- *   <li>The cluster starts again, since the files of all its nodes may be old copies. With shards, the gap of the root
- *       ends with the jump of its time. The gap of each shard ends there too, since the other shards may write from
- *       then on.
+ *   <li>The leader has got no write from another leader since its node's start, so the files of all replicas may be old
+ *       copies. With shards, the gap of the root ends with the jump of its time. The gap of a shard ends there too, or
+ *       at the node's start if that is later, since the other shards may write from then on.
  * </ul>
  *
  * <p>Thread-safe, but the calls of {@link #stamp} must not overlap.

@@ -654,7 +654,7 @@ public final class ReplicaNode implements AutoCloseable {
     }
 
     /**
-     * Lets the leader of a shard skip the revisions before the start of its cluster.
+     * Lets the leader of a shard skip the revisions before the start of its node.
      *
      * @param due returns that gap, or null if none is due. It is called for each entry, and must be quick
      */

@@ -87,7 +87,7 @@ public final class RevisionGaps {
                 : new RevisionFrame(Math.max(gap.end() + 1, usual.leastRevision()), usual.settledLimit());
     }
 
-    /** Returns the gap of a shard whose cluster has started. It keeps the identity of the last recovery. */
+    /** Returns the gap of a shard whose nodes have started. It keeps the identity of the last recovery. */
     public RevisionGap ofStart(long start, long end) {
         Map.Entry<Long, RevisionGap> newest = byEnd.lastEntry();
         return new RevisionGap(

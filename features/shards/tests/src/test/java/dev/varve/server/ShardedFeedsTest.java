@@ -583,8 +583,7 @@ class ShardedFeedsTest {
         requireShards();
         String after = position(watch("a", "prefix=k/"));
         String future = after.replaceFirst("-.*", "-" + (revision(LOW) + 3_600_000_000L));
-        assertThat(watch("a", "prefix=k/&timeout=200ms&after=" + future).status())
-                .isIn(503, 504);
+        assertThat(watch("a", "prefix=k/&after=" + future).status()).isEqualTo(410);
         assertThat(revision(HIGH)).isLessThan(revision(LOW) + 1_800_000_000L);
 
         call(redis("a"), "SET k/y lost");

@@ -8,13 +8,17 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 
 import dev.varve.http.options.ServerOptions;
 import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -159,17 +163,32 @@ class ShardedLostWritesTest {
     /** Starts the shards 1 and 2, which meet at "m". */
     private static ShardedCluster startTwoShards(Path data) throws IOException {
         ShardedCluster cluster = ShardedCluster.start(data, 3, "m");
-        for (String node : cluster.nodes()) {
-            until(
-                    node + " has the level",
-                    () -> cluster.host(node).replicas().stream()
-                            .allMatch(replica -> replica.level() == ClusterLevel.HIGHEST));
-        }
+        awaitLevel(cluster);
         return cluster;
     }
 
+    private static void awaitLevel(ShardedCluster cluster) {
+        for (String node : cluster.nodes()) {
+            until(
+                    node + " has the level",
+                    () -> Stream.concat(
+                                    Stream.ofNullable(cluster.host(node).replica(0)),
+                                    cluster.host(node).replicas().stream())
+                            .allMatch(replica -> replica.level() == ClusterLevel.HIGHEST));
+        }
+    }
+
     private static ShardedCluster restart(Path data) throws IOException {
+        return restart(data, Duration.ZERO);
+    }
+
+    private static ShardedCluster restart(Path data, Duration skew) throws IOException {
         ShardedCluster cluster = new ShardedCluster(data, 3, options -> options);
+        if (!skew.isZero()) {
+            Environment system = Environment.system();
+            Clock wall = Clock.offset(Clock.systemUTC(), skew);
+            cluster.setEnvironments(_ -> new Environment(system.files(), system.ticker(), wall, system.random()));
+        }
         cluster.startAll();
         return cluster;
     }
@@ -257,6 +276,102 @@ class ShardedLostWritesTest {
             assertReadsAreRefused(server, "apple", later);
             assertWatchIsLost(server, "", later);
             assertReadsPass(server, kept);
+        }
+    }
+
+    @Test
+    void shardsAreEnabledAgainOnCopiesFromBeforeThem() throws IOException {
+        Path data = directory.resolve("data");
+        String kept;
+        try (ShardedCluster cluster = restart(data)) {
+            awaitLevel(cluster);
+            kept = put(cluster.http("a"), "price", "10");
+        }
+        copy(data, directory.resolve("copy"));
+        String lost;
+        try (ShardedCluster cluster = restart(data)) {
+            cluster.enable();
+            lost = put(cluster.http("a"), "price", "20");
+            assertResumes(cluster.http("b"), "price", kept, lost);
+        }
+        try (ShardedCluster cluster = restart(directory.resolve("copy"))) {
+            cluster.enable();
+            assertReadsAreRefused(cluster.http("b"), "price", lost);
+            assertPutBack(cluster.http("a"), kept, lost);
+        }
+    }
+
+    private static long gapsEnd(ShardedCluster cluster, String node) {
+        return requireNonNull(cluster.host(node).replica(1))
+                .store()
+                .state()
+                .gaps()
+                .end();
+    }
+
+    @Test
+    void onlyTheNodesOfOneShardStartOnOldCopies() throws IOException {
+        Path data = directory.resolve("data");
+        try (ShardedCluster cluster = ShardedCluster.start(data, 5)) {
+            awaitLevel(cluster);
+            List<String> nodes = cluster.nodesOf(1);
+            String outsider = cluster.without(1);
+            InetSocketAddress server = cluster.http(outsider);
+            String kept = put(server, "price", "10");
+            long gapsEnd = gapsEnd(cluster, cluster.leader(1));
+            for (String node : nodes) { // The root and the shard keep their majorities.
+                cluster.stop(node);
+                copy(data.resolve(node, "shards", "1"), directory.resolve(node));
+                cluster.start(node);
+                until(node + " serves", () -> {
+                    ShardReplica replica = cluster.host(node).replica(1);
+                    return replica != null && replica.isServing();
+                });
+            }
+            String lost = put(server, "price", "20");
+            assertResumes(server, "price", kept, lost);
+            assertThat(gapsEnd(cluster, cluster.leader(1)))
+                    .as("a rolling restart makes no gap")
+                    .isEqualTo(gapsEnd);
+
+            cluster.transfer(0, outsider);
+            nodes.forEach(cluster::stop);
+            for (String node : nodes) {
+                Files.move(data.resolve(node, "shards", "1"), directory.resolve(node + ".lost"));
+                Files.move(directory.resolve(node), data.resolve(node, "shards", "1"));
+            }
+            cluster.forgetHistory();
+            nodes.forEach(cluster::start);
+            assertReadsAreRefused(server, "price", lost);
+            assertPutBack(server, kept, lost);
+        }
+    }
+
+    @Test
+    void theClocksAreBehindTheLostWrites() throws IOException {
+        Path data = directory.resolve("data");
+        String kept;
+        try (ShardedCluster cluster = startTwoShards(data)) {
+            kept = put(cluster.http("a"), "price", "10");
+        }
+        copy(data, directory.resolve("copy"));
+        String lost;
+        try (ShardedCluster cluster = restart(data, Duration.ofDays(1))) {
+            lost = put(cluster.http("a"), "price", "20");
+        }
+        try (ShardedCluster cluster = restart(directory.resolve("copy"), Duration.ofDays(-1))) {
+            InetSocketAddress server = cluster.http("a");
+            String resume = "GET /v1/watch?prefix=price&timeout=5s&after=" + lost;
+            String next = put(server, "price", "99");
+            assertResumes(server, "", kept, next);
+            assertThat(cluster.call("a", resume, null, "").status()).isEqualTo(410);
+            assertWatchIsLost(server, "", lost);
+            for (String target : List.of("/v1/key?key=price&timeout=1s", "/v1/keys?prefix=&timeout=1s")) {
+                try (RawClient client = new RawClient(server)) {
+                    String request = head("GET " + target, "Varve-Min-Revision: " + lost + "\r\n");
+                    assertThat(client.exchange(request).status()).as(target).isEqualTo(503);
+                }
+            }
         }
     }
 

@@ -98,6 +98,12 @@ public final class Invariants implements Witness, FailureReport.Cluster, AutoClo
         entries.clear();
     }
 
+    /** Forgets the leaders and entries so far, for a test that puts back old copies of all replicas of a group. */
+    public void forgetHistory() {
+        leaders.clear();
+        entries.clear();
+    }
+
     /** @throws AssertionError if an invariant was broken */
     @Override
     public void close() {

@@ -22,6 +22,9 @@ final class WatchStart {
     private static final long POLL_MILLIS_MIN = 5;
     private static final long POLL_MILLIS_MAX = 500;
 
+    /** The nodes' views of cluster time differ by less than this. */
+    private static final long SKEW_MICROS = TimeUnit.SECONDS.toMicros(1);
+
     private final ShardLogs logs;
     private final Tenant tenant;
     private final KeyRange keys;
@@ -67,24 +70,50 @@ final class WatchStart {
         }
     }
 
+    private static long highest(List<RangeLogs.Confirmed> shards) {
+        return shards.stream().mapToLong(RangeLogs.Confirmed::revision).max().orElse(0);
+    }
+
     private void place(List<RangeLogs.Confirmed> shards) {
-        long highest =
-                shards.stream().mapToLong(RangeLogs.Confirmed::revision).max().orElse(0);
+        long highest = highest(shards);
         position = position == LogFeed.NOW ? highest : position;
         List<RangeLogs.Confirmed> lower =
                 shards.stream().filter(shard -> shard.revision() < position).toList();
         if (!lower.isEmpty()) {
-            // No floor comes from a client, so a position in the future waits for the time.
-            if (position <= Math.max(highest, logs.node.served().replica().timeMicros())) {
-                lower.forEach(shard -> logs.raise(shard.range().id(), position));
+            long now = Math.max(highest, logs.newestPosition());
+            if (position <= now) {
+                raise(lower);
+            } else if (position <= now + SKEW_MICROS) { // No floor comes from a client.
+                askAgain(lower.getFirst());
+            } else {
+                placeAhead(lower);
             }
-            askAgain(lower.getFirst());
         } else if (fromNow || position == highest) {
             found(false);
         } else if (!logs.node.pool().begin(tenant, this::beginProbes)) {
             outcome.refused(
                     new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads are waiting for the disk"));
         }
+    }
+
+    private void raise(List<RangeLogs.Confirmed> lower) {
+        lower.forEach(shard -> logs.raise(shard.range().id(), position));
+        askAgain(lower.getFirst());
+    }
+
+    /** A position in the future is that of a lost write, unless a shard has it. The time would reach it one day. */
+    private void placeAhead(List<RangeLogs.Confirmed> lower) {
+        logs.confirm(List.of(KeyRange.all()), logs.node.startDeadline(deadlineNanos), (all, failure) -> {
+            if (failure != null) {
+                outcome.refused(failure);
+            } else if (position <= highest(all)) {
+                raise(lower);
+            } else {
+                outcome.refused(ServiceException.compacted(
+                        "no shard has reached revision " + position + "; its write may have been lost",
+                        logs.newestPosition()));
+            }
+        });
     }
 
     private void found(boolean isBehind) {

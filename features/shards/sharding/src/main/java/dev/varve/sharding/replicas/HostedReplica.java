@@ -40,6 +40,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     private static final Logger logger = LoggerFactory.getLogger(HostedReplica.class);
     private static final long LOOK_MILLIS = 500;
+    private static final long START_MILLIS = 50;
 
     private final RootView root;
     private final ShardPlaces places;
@@ -185,6 +186,19 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
             leader.mergeThrough(pages);
         }
         transport().repeat(this::isClosed, LOOK_MILLIS, () -> node().blocking().execute(this::look));
+        passStart();
+    }
+
+    /** Asks the leader for an entry until this replica has one from after its node's start. An idle shard logs none. */
+    private void passStart() {
+        if (isClosed() || isRetired() || (root.hasTime() && store().state().visibleRevision() >= root.start())) {
+            return;
+        }
+        if (root.hasTime() && !isEmpty() && leader() != null) {
+            awaitTime(ticker.nanos() + RootView.ROUND_NANOS, _ -> transport().schedule(this::passStart, START_MILLIS));
+        } else {
+            transport().schedule(this::passStart, START_MILLIS);
+        }
     }
 
     private void look() {
@@ -237,27 +251,26 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
      */
     private void logGap() {
         StateMachine state = store().state();
-        boolean isDue = raft().awaitsGap()
-                || (!isRetired() && (state.visibleRevision() < root.lastStart() || ClusterTime.isDueInShard(state)));
+        boolean isDue = raft().awaitsGap() || precedesStart() || (!isRetired() && ClusterTime.isDueInShard(state));
         if (isDue && !state.isWithinWrite()) {
             raft().logTime(leadingTerm());
         }
     }
 
-    /** Returns whether this replica has applied no entry since the start of the cluster, and so lacks that gap. */
+    /** Returns whether this replica has applied no entry since its node's start, and so may be an old copy. */
     private boolean precedesStart() {
-        return store().state().visibleRevision() < root.clusterStart() && !isRetired();
+        return store().state().visibleRevision() < root.start() && level() >= ClusterLevel.VERSION_0_7 && !isRetired();
     }
 
     /** The lost finish of a prepared row can have any commit revision above the settled one. */
     private @Nullable RevisionGap gapOfStart() {
-        if (!precedesStart() || level() < ClusterLevel.VERSION_0_7) {
+        if (!precedesStart()) {
             return null;
         }
         StateMachine state = store().state();
         long visible = state.visibleRevision();
         boolean isPrepared = ShardParts.view(this).prepared().mayHave(KeyRange.all(), visible);
-        return state.gaps().ofStart(isPrepared ? state.settledRevision() : visible, root.clusterStart());
+        return state.gaps().ofStart(isPrepared ? state.settledRevision() : visible, root.start());
     }
 
     /** Copies the level of the root if that is higher. Called on the leader, and repeated after a failure. */

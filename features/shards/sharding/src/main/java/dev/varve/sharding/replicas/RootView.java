@@ -5,6 +5,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sequencer.users.Users;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.io.Ticker;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class RootView implements RootUsers {
 
     /** A round includes a write, and its answer is lost if it comes after this deadline. Disks may be slow. */
-    private static final long ROUND_NANOS = TimeUnit.MINUTES.toNanos(1);
+    static final long ROUND_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private static final long RETRY_MILLIS = 100;
 
@@ -25,11 +26,16 @@ final class RootView implements RootUsers {
     /** A closed replica that had applied more than the latest one, which was opened at a checkpoint; or null. */
     private volatile @Nullable RootReplica ahead;
 
+    private final Ticker ticker;
+    private final long openedNanos;
+
     private volatile boolean hasTime;
-    private volatile long clusterStart;
+    private volatile long start;
 
     RootView(RootReplica root) {
         this.latest = root;
+        this.ticker = root.store().state().environment().ticker();
+        this.openedNanos = ticker.elapsedNanos();
     }
 
     synchronized void replace(RootReplica next) {
@@ -86,24 +92,25 @@ final class RootView implements RootUsers {
     }
 
     /**
-     * Returns the revision at which the cluster had last started when this node got the time; 0 before that. The files
-     * of the nodes may be old copies that lack writes below it. Each write since has a higher revision.
+     * Returns the revision at which this node has started, or the root if that was later; 0 until {@link #hasTime}.
+     * The files of this node may be old copies that lack writes below it.
      */
-    long clusterStart() {
-        return clusterStart;
+    long start() {
+        return start;
     }
 
-    /** Like {@link #clusterStart}, but also counts a start of the root's voters while this node was running. */
-    long lastStart() {
-        return furthest().store().state().gaps().end();
+    private long findStart() {
+        long nowMicros = micros(); // It is read first, so that a pause puts no valid revision before the start.
+        long runMicros = TimeUnit.NANOSECONDS.toMicros(ticker.elapsedNanos() - openedNanos);
+        return Math.max(nowMicros - runMicros, furthest().store().state().gaps().end());
     }
 
     /** Asks the root's leader to log its time. Retries until this node has applied that, or the transport is closed. */
     void askForTime(RaftTransport transport) {
         RootReplica root = latest;
-        root.awaitTime(root.store().state().environment().ticker().nanos() + ROUND_NANOS, failure -> {
+        root.awaitTime(ticker.nanos() + ROUND_NANOS, failure -> {
             if (failure == null) {
-                clusterStart = lastStart();
+                start = findStart();
                 hasTime = true;
             } else {
                 transport.schedule(() -> askForTime(transport), RETRY_MILLIS);
