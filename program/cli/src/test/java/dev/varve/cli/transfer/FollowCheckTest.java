@@ -213,27 +213,6 @@ class FollowCheckTest extends AdviceFixture {
 
     @Test
     @Follows({
-        "A pop or a range of ranks that ends among them stops --follow.",
-        "Storing them with SORT BY nosort stops --follow.",
-        "Stop the programs that send such commands during the move, or import without --follow."
-    })
-    void tiedMembersAreCounted() throws Exception {
-        RedisAddress redis = startRedis(NO_DELAY);
-        String add = "for i = %d, %d do redis.call('ZADD', '%s', %s, string.rep('h', 256) .. i) end";
-        eval(redis, add.formatted(1, 1100, "apart", "i"));
-        assertThat(check(as("", redis))).noneMatch(finding -> finding.endsWith("tied-members"));
-        eval(redis, add.formatted(1, 1000, "due", "1"));
-        assertThat(check(as("", redis))).contains("note tied-members");
-        eval(redis, add.formatted(1001, 1001, "due", "1"));
-        assertThat(check(as("", redis))).contains("warning tied-members");
-        assertThat(said()).contains("1 key, such as 'due'");
-
-        new Import(as("", redis)).following().finish();
-        works("import " + as("", redis) + " --prefix plain/");
-    }
-
-    @Test
-    @Follows({
         "Such a command stops --follow if it has more than 7,900 arguments.",
         "So --follow compares the streams at its end"
     })

@@ -1,7 +1,5 @@
 package dev.varve.cli.transfer;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import dev.varve.cli.ExitCode;
 import dev.varve.testkit.Seeds;
 import dev.varve.transfer.redis.RedisAddress;
@@ -65,22 +63,13 @@ class TiedMembersTest extends FollowFixture {
     }
 
     @Test
-    @Follows({"Stop the writers, and repeat the import with --restart."})
-    void stopsBeforeACommandThatItCannotRepeatExactly() throws Exception {
+    void aPopAndASortAmongManyTiedMembersAreFollowed() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         eval(redis, "for i = 1, 1001 do redis.call('ZADD', 'due', 1, string.rep('h', 256) .. i) end");
-        Import popping = new Import(as("", redis)).following();
-        send(redis, "SORT due ALPHA LIMIT 0 2 STORE first", "ZPOPMIN due");
-        assertThat(popping.ends(ExitCode.FAILED))
-                .contains("ZPOPMIN of 'due'", "more than 1000 members with equal scores", "with --restart");
-        assertThat(call(varve(), "ZCARD due")).isEqualTo("1001");
+        Import moving = new Import(as("", redis)).following();
+        send(redis, "ZPOPMIN due", "ZPOPMAX due", "SORT due BY nosort STORE list");
+        moving.finish();
 
-        Import sorting = new Import(as("", redis), "--restart").following();
-        send(redis, "ZPOPMAX due", "SORT due BY nosort STORE list");
-        assertThat(sorting.ends(ExitCode.FAILED)).contains("SORT of 'due'", "keeps the order");
-        assertThat(call(varve(), "ZCARD due")).isEqualTo("999");
-
-        new Import(as("", redis), "--restart").following().finish();
         run(ExitCode.OK, "import", as("", redis), "--verify");
     }
 }

@@ -52,7 +52,7 @@ final class Replay implements AutoCloseable {
             redis.call('SET', KEYS[#KEYS - 1], words[5])
             while i <= last do
               local to = i + words[i]
-              local reply = apply(unpack(words, i + 1, to))
+              local reply = redis.pcall(unpack(words, i + 1, to))
               if type(reply) == 'table' and reply.err then
                 redis.call('SET', state, words[3] .. string.format('%d', words[4] + done))
                 return {done, reply.err}
@@ -378,7 +378,7 @@ final class Replay implements AutoCloseable {
     private List<byte[]> script(List<Step> steps, List<byte[]> keys, Position next) {
         Entry signature = move.signatures().signature(keys);
         Position at = stored();
-        List<byte[]> command = Rewriter.of("EVAL", TiedMembers.script(SCRIPT, steps), keys.size() + 2);
+        List<byte[]> command = Rewriter.of("EVAL", SCRIPT, keys.size() + 2);
         command.addAll(keys);
         command.addAll(List.of(signature.key(), stateKey));
         command.addAll(

@@ -28,7 +28,7 @@ record Ticket(byte[] key) {
             local ticket = KEYS[#KEYS]
             local state = redis.call('GET', ticket)
             if state ~= ARGV[1] then return state == 'used' and 0 or -1 end
-            local reply = apply(unpack(ARGV, 2))
+            local reply = redis.pcall(unpack(ARGV, 2))
             if type(reply) == 'table' and reply.err then return reply end
             redis.call('SET', ticket, 'used')
             return 0
@@ -55,8 +55,7 @@ record Ticket(byte[] key) {
 
     /** Returns the command that applies a step. */
     List<byte[]> use(Position naming, Step step) {
-        List<byte[]> command = Rewriter.of(
-                "EVAL", TiedMembers.script(SCRIPT, List.of(step)), step.keys().size() + 1);
+        List<byte[]> command = Rewriter.of("EVAL", SCRIPT, step.keys().size() + 1);
         command.addAll(step.keys());
         command.addAll(Rewriter.of(key, naming.text()));
         command.addAll(step.words());

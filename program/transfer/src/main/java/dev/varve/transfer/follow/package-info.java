@@ -6,7 +6,6 @@
  * Follower    one master, over a ReplicaLink                     Spool       what has arrived, and waits
  * Replay      a snapshot, and then commands, in the same write as their Position
  * Rewriter    what Varve gets for a command                      Ticket      a step that is too large to span shards
- * TiedMembers pops that select the same members as in Redis
  * SourceWatch late writes and promoted replicas                  StreamComparison  streams that differ at the end
  * StoredReplicas  the replicas of the source, for later runs
  * OtherWriters    watches the target for ForeignKeys: those that a write without Signatures has changed
