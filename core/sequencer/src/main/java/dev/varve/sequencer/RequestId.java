@@ -166,7 +166,7 @@ public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal
                             "ExpiringPut",
                             set.key(),
                             set.value(),
-                            bytes(set.expiry().micros()));
+                            bytes(set.expiry().encode()));
                 case UploadStep.Finish finish
                 when aborts -> { // A repetition has another generation.
                     add(digest, "Upload", finish.key(), bytes(finish.timeToLiveMicros()));

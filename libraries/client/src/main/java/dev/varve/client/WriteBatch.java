@@ -3,8 +3,10 @@ package dev.varve.client;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.protocol.EntriesJson;
+import dev.varve.protocol.KeysJson;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -81,6 +83,35 @@ public final class WriteBatch {
      */
     public WriteBatch merge(CollectionPart part) {
         return change("merge", part.key(), json -> EntryJson.writePart(json, part));
+    }
+
+    /**
+     * Stores a value whose key expires at a point in time. A server of 0.6.0, or a cluster with one, fails with the
+     * code {@code malformed-body}.
+     */
+    public WriteBatch putUntil(byte[] key, byte[] value, Instant expires) {
+        requireNonNull(value, "value");
+        return until("put", key, expires, json -> EntryJson.writeShort(json, EntriesJson.VALUE, value));
+    }
+
+    /** Like {@link #put(CollectionPart)}, with a point in time in place of the part's time to live. */
+    public WriteBatch putUntil(CollectionPart part, Instant expires) {
+        return until("put", part, expires);
+    }
+
+    /** Like {@link #merge}, with a point in time in place of the part's time to live. */
+    public WriteBatch mergeUntil(CollectionPart part, Instant expires) {
+        return until("merge", part, expires);
+    }
+
+    private WriteBatch until(String name, CollectionPart part, Instant expires) {
+        CollectionPart lasting = new CollectionPart(part.key(), part.type(), part.part(), part.items(), null);
+        return until(name, part.key(), expires, json -> EntryJson.writePart(json, lasting));
+    }
+
+    private WriteBatch until(String name, byte[] key, Instant expires, Consumer<JsonGenerator> members) {
+        String time = expires.toString();
+        return change(name, key, members.andThen(json -> json.writeStringProperty(KeysJson.EXPIRES, time)));
     }
 
     /** Deletes a key. It need not exist. */

@@ -1,6 +1,8 @@
 package dev.varve.protocol;
 
 import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
@@ -37,6 +39,11 @@ public final class BatchJson {
 
         /** Sets the value of a key that ends after a time. */
         void put(byte[] key, byte[] value, Duration timeToLive);
+
+        /** Announces the point in time at which the key of the next put or merge expires. That has no time to live. */
+        default void expires(Instant time) {
+            throw unknown(Member.EXPIRES.text);
+        }
 
         /** Announces a string of an item that {@link #putPart} or {@link #mergePart} will receive. */
         default void itemString(int bytes) {}
@@ -80,6 +87,7 @@ public final class BatchJson {
         KEY,
         VALUE,
         TTL,
+        EXPIRES,
         BY,
         REVISION,
         EXISTS,
@@ -96,7 +104,7 @@ public final class BatchJson {
         boolean isBytes() {
             return switch (this) {
                 case KEY, VALUE, PREFIX, START, END -> true;
-                case TTL, BY, REVISION, EXISTS, ALL, TYPE, PART, ITEMS -> false;
+                case TTL, EXPIRES, BY, REVISION, EXISTS, ALL, TYPE, PART, ITEMS -> false;
             };
         }
     }
@@ -181,7 +189,16 @@ public final class BatchJson {
         parser.nextToken();
         switch (name) {
             case "put" -> {
-                members(name, Member.KEY, Member.VALUE, Member.TTL, Member.TYPE, Member.PART, Member.ITEMS);
+                members(
+                        name,
+                        Member.KEY,
+                        Member.VALUE,
+                        Member.TTL,
+                        Member.EXPIRES,
+                        Member.TYPE,
+                        Member.PART,
+                        Member.ITEMS);
+                announceExpires();
                 Duration timeToLive = (Duration) members.get(Member.TTL);
                 if (members.containsKey(Member.TYPE)
                         || members.containsKey(Member.PART)
@@ -194,7 +211,8 @@ public final class BatchJson {
                 }
             }
             case "merge" -> {
-                members(name, Member.KEY, Member.TTL, Member.TYPE, Member.PART, Member.ITEMS);
+                members(name, Member.KEY, Member.TTL, Member.EXPIRES, Member.TYPE, Member.PART, Member.ITEMS);
+                announceExpires();
                 expect(members.containsKey(Member.ITEMS), "There is no \"items\" in merge.");
                 sink.mergePart(
                         required(Member.KEY, name),
@@ -223,6 +241,22 @@ public final class BatchJson {
             default -> throw unknown(name);
         }
         expect(parser.nextToken() == JsonToken.END_OBJECT, "An object in \"do\" has more than one operation.");
+    }
+
+    private void announceExpires() {
+        if (members.get(Member.EXPIRES) instanceof Instant time) {
+            expect(!members.containsKey(Member.TTL), "An operation has both \"ttl\" and \"expires\".");
+            sink.expires(time);
+        }
+    }
+
+    private static @Nullable Instant pointInTime(String text) {
+        try {
+            Instant time = Instant.parse(text);
+            return time.isAfter(Instant.EPOCH) ? time : null;
+        } catch (DateTimeParseException e) {
+            return null;
+        }
     }
 
     private void putPart(byte[] key, @Nullable Duration timeToLive) {
@@ -266,6 +300,8 @@ public final class BatchJson {
         return switch (member) {
             case TTL ->
                 valid(ParameterText.timeToLive(text), "\"ttl\" is invalid. " + ParameterText.TIME_TO_LIVE_REMEDY);
+            case EXPIRES ->
+                valid(pointInTime(text), "\"expires\" is not a time after 1970, such as 2030-01-31T12:00:00Z.");
             case BY -> valid(ParameterText.number(text), "\"by\" is not a whole number of up to 64 bits.");
             default -> text;
         };

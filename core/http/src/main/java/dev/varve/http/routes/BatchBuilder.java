@@ -9,7 +9,9 @@ import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
 import dev.varve.sequencer.Write;
 import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.KeyType;
+import dev.varve.sequencer.operations.Operation;
 import dev.varve.sequencer.sharing.FairBudget;
 import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.RangeQuery;
@@ -17,6 +19,7 @@ import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.keys.KeyValueService;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
@@ -70,6 +73,9 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     /** The changes that are increments, by their index. */
     private final BitSet increments = new BitSet();
+
+    /** The point in time that was announced for the next change, or null. */
+    private @Nullable Expiry announced;
 
     private int conditions;
     private int ranges;
@@ -160,16 +166,33 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     // ---- Changes ----
 
     @Override
+    public void expires(Instant time) {
+        if (!service.takesPointsInTime()) {
+            throw malformed("\"expires\" needs a cluster whose upgrade to 0.7.0 is complete.");
+        }
+        long micros = TimeUnit.MICROSECONDS.convert(Duration.between(Instant.EPOCH, time));
+        announced = Expiry.at(Math.max(1, micros));
+    }
+
+    @Override
     public void put(byte[] key, byte[] value) {
-        add(key, value.length, ENTRY_BYTES);
-        write.put(key, value);
+        if (announced == null) {
+            add(key, value.length, ENTRY_BYTES);
+            write.put(key, value);
+        } else {
+            put(key, value, takeExpiry(null));
+        }
     }
 
     @Override
     public void put(byte[] key, byte[] value, Duration timeToLive) {
+        put(key, value, takeExpiry(timeToLive));
+    }
+
+    private void put(byte[] key, byte[] value, Expiry expiry) {
         add(key, value.length, COMPUTED_BYTES);
         operations.set(write.size());
-        write.put(key, value, timeToLive);
+        write.add(new Operation.Set(key, value, expiry));
     }
 
     @Override
@@ -183,7 +206,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     @Override
     public void putPart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
         addPart(key, items);
-        write.add(collections.writePart(key, typeOf(type), false, part == 0, micros(timeToLive), items));
+        write.add(collections.writePart(key, typeOf(type), false, part == 0, takeExpiry(timeToLive), items));
     }
 
     @Override
@@ -192,15 +215,17 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
             throw malformed("A \"merge\" takes only collections, and no string.");
         }
         addPart(key, items);
-        write.add(collections.writePart(key, typeOf(type), true, part == 0, micros(timeToLive), items));
+        write.add(collections.writePart(key, typeOf(type), true, part == 0, takeExpiry(timeToLive), items));
     }
 
     private static KeyType typeOf(String text) {
         return KeyType.valueOf(text.toUpperCase(Locale.ROOT));
     }
 
-    private static long micros(@Nullable Duration timeToLive) {
-        return timeToLive == null ? 0 : TimeUnit.MICROSECONDS.convert(timeToLive);
+    private Expiry takeExpiry(@Nullable Duration timeToLive) {
+        Expiry given = timeToLive == null ? announced : Expiry.in(TimeUnit.MICROSECONDS.convert(timeToLive));
+        announced = null;
+        return given == null ? Expiry.KEEP : given;
     }
 
     private void addPart(byte[] key, List<List<byte[]>> items) {

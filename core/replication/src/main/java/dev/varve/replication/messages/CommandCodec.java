@@ -140,7 +140,7 @@ public final class CommandCodec {
                 out.u8(EXPIRING_PUT)
                         .shortBytes(set.key())
                         .longBytes(set.value())
-                        .i64(set.expiry().micros());
+                        .i64(set.expiry().encode());
             case EncodedOperation encoded -> out.u8(ENCODED).operation(encoded);
             default -> throw new IllegalArgumentException("nodes send this operation only in a transaction");
         }
@@ -177,7 +177,8 @@ public final class CommandCodec {
                 case DELETE -> write.delete(in.shortBytes());
                 case DELETE_RANGE -> write.deleteRange(in.range());
                 case INCREMENT -> write.increment(in.shortBytes(), in.i64());
-                case EXPIRING_PUT -> write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.in(in.i64())));
+                case EXPIRING_PUT ->
+                    write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.decode(in.i64())));
                 case TRANSACTION -> transaction = OperationCodec.readOperations(in, decoder);
                 case ENCODED -> write.add(decoder.decode(in.longSlice()));
                 default -> throw new IllegalArgumentException("unknown kind of change: " + kind);

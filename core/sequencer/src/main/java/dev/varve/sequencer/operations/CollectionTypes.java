@@ -23,12 +23,7 @@ public interface CollectionTypes {
 
         @Override
         public Operation writePart(
-                byte[] key,
-                KeyType type,
-                boolean merges,
-                boolean isFirst,
-                long timeToLiveMicros,
-                List<List<byte[]>> items) {
+                byte[] key, KeyType type, boolean merges, boolean isFirst, Expiry expiry, List<List<byte[]>> items) {
             throw unknown();
         }
 
@@ -69,8 +64,8 @@ public interface CollectionTypes {
      * Returns the operation that writes one part of a key.
      *
      * @param merges true to add the items to an existing collection; false if the first part replaces the key
-     * @param timeToLiveMicros 0 for none
+     * @param expiry a time to live, a point in time, or {@link Expiry#KEEP}
      */
     Operation writePart(
-            byte[] key, KeyType type, boolean merges, boolean isFirst, long timeToLiveMicros, List<List<byte[]>> items);
+            byte[] key, KeyType type, boolean merges, boolean isFirst, Expiry expiry, List<List<byte[]>> items);
 }

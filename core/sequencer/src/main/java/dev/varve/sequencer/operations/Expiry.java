@@ -52,6 +52,16 @@ public record Expiry(Kind kind, long micros) {
         return new Expiry(Kind.AT, wallMicros);
     }
 
+    /** Returns one number for messages: a time to live, the negative of a point in time, or 0 for {@link #KEEP}. */
+    public long encode() {
+        return kind == Kind.AT ? -micros : micros;
+    }
+
+    /** The inverse of {@link #encode}. */
+    public static Expiry decode(long number) {
+        return number == 0 ? KEEP : number > 0 ? in(number) : at(-number);
+    }
+
     /** Gives a key this deadline if it exists, without an event. Returns whether it exists afterwards. */
     public boolean applyTo(KeyView view, byte[] key) {
         StoredValue present = view.find(key);

@@ -216,9 +216,11 @@ public interface Operation {
                     && expiry.kind() != Expiry.Kind.LATER;
         }
 
-        /** Returns whether this sets a value with a time to live, whatever the key is, and returns nothing. */
+        /** Returns whether this sets a value with a deadline, whatever the key is, and returns nothing. */
         public boolean isExpiringPut() {
-            return only == Only.ALWAYS && expiry.kind() == Expiry.Kind.IN && !returnsOld;
+            return only == Only.ALWAYS
+                    && (expiry.kind() == Expiry.Kind.IN || expiry.kind() == Expiry.Kind.AT)
+                    && !returnsOld;
         }
 
         /** On what a {@link Set} depends. */

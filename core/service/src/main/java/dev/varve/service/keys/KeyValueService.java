@@ -194,6 +194,15 @@ public final class KeyValueService {
 
     /** Returns whether all nodes know {@link Condition.Unchanged}, and the two reads for it. */
     public boolean knowsUnchanged() {
+        return hasLevelTen();
+    }
+
+    /** Returns whether all nodes know a point in time as the deadline in a part of a collection. */
+    public boolean takesPointsInTime() {
+        return hasLevelTen();
+    }
+
+    private boolean hasLevelTen() {
         try {
             return served.isStandalone() || served.replica().level() >= ClusterLevel.VERSION_0_7;
         } catch (StoreException e) {

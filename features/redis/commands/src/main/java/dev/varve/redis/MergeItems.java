@@ -28,10 +28,10 @@ import java.util.List;
  * <p>A merge travels to the leader as {@link PutItems} that begin with an empty item.
  *
  * @param isFirst whether a field of a hash that has another value fails the whole command
- * @param timeToLiveMicros for a key that the merge creates; 0 if it does not expire
+ * @param expiry for a key that the merge creates; see {@link PutItems}
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToLiveMicros, List<List<byte[]>> items)
+public record MergeItems(byte[] key, KeyType type, boolean isFirst, Expiry expiry, List<List<byte[]>> items)
         implements Operation.OnKey, EncodedOperation {
 
     /** The offset of the byte that is 0 or 1 in {@link PutItems}. */
@@ -65,8 +65,8 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
         } catch (CommandException e) {
             throw refusal(e.reply().replaceFirst("^ERR ", ""));
         }
-        if (present == null && timeToLiveMicros > 0) {
-            var _ = Expiry.in(timeToLiveMicros).applyTo(view, key);
+        if (present == null && !expiry.equals(Expiry.KEEP)) {
+            var _ = expiry.applyTo(view, key);
         }
         view.emit(KeyEvent.RESTORE, key);
         return Result.of(true);
@@ -105,7 +105,7 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
     }
 
     private PutItems asPut(List<List<byte[]>> all) {
-        return new PutItems(key, type, false, timeToLiveMicros, all);
+        return new PutItems(key, type, false, expiry, all);
     }
 
     @Override
@@ -126,6 +126,6 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
             return put;
         }
         List<List<byte[]>> items = put.items().subList(1, put.items().size());
-        return new MergeItems(put.key(), put.type(), mode == FIRST, put.timeToLiveMicros(), items);
+        return new MergeItems(put.key(), put.type(), mode == FIRST, put.expiry(), items);
     }
 }

@@ -20,11 +20,11 @@ import java.util.List;
  * Stores a part of a collection or of a long string. An item that the type refuses fails the whole command.
  *
  * @param replaces whether the key is replaced. Otherwise the items are added, and a missing key is created
- * @param timeToLiveMicros 0 unless the key gets a new deadline
+ * @param expiry a time to live, a point in time, or {@link Expiry#KEEP}
  * @param items see {@link Items} and {@link StringItem}
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLiveMicros, List<List<byte[]>> items)
+public record PutItems(byte[] key, KeyType type, boolean replaces, Expiry expiry, List<List<byte[]>> items)
         implements Operation.OnKey, EncodedOperation {
 
     @Override
@@ -43,8 +43,8 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
         } else {
             addMembers(view, found == null);
         }
-        if (timeToLiveMicros > 0) {
-            var _ = Expiry.in(timeToLiveMicros).applyTo(view, key);
+        if (!expiry.equals(Expiry.KEEP)) {
+            var _ = expiry.applyTo(view, key);
         }
         view.emit(KeyEvent.RESTORE, key);
         return Result.of(true);
@@ -111,7 +111,7 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
                 .put(RedisNode.PUT_ITEMS)
                 .put((byte) type.number())
                 .put((byte) (replaces ? 1 : 0))
-                .putLong(timeToLiveMicros)
+                .putLong(expiry.encode())
                 .putInt(key.length)
                 .put(key)
                 .putInt(items.size());
@@ -128,7 +128,7 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
             throw new IllegalArgumentException("forwarded items have an unknown type");
         }
         boolean replaces = in.get() != 0;
-        long timeToLiveMicros = in.getLong();
+        Expiry expiry = Expiry.decode(in.getLong());
         byte[] key = string(in);
         List<List<byte[]>> items = new ArrayList<>();
         for (int left = in.getInt(); left > 0; left--) {
@@ -138,7 +138,7 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
             }
             items.add(item);
         }
-        return new PutItems(key, type, replaces, timeToLiveMicros, items);
+        return new PutItems(key, type, replaces, expiry, items);
     }
 
     private static byte[] string(ByteBuffer in) {

@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.sequencer.operations.CollectionTypes;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.KeyType;
 import dev.varve.sequencer.operations.Operation;
 import dev.varve.sequencer.operations.PartReader;
@@ -25,14 +26,9 @@ public enum RedisCollections implements CollectionTypes {
 
     @Override
     public Operation writePart(
-            byte[] key,
-            KeyType type,
-            boolean merges,
-            boolean isFirst,
-            long timeToLiveMicros,
-            List<List<byte[]>> items) {
+            byte[] key, KeyType type, boolean merges, boolean isFirst, Expiry expiry, List<List<byte[]>> items) {
         return merges
-                ? new MergeItems(key, type, isFirst, timeToLiveMicros, items)
-                : new PutItems(key, type, isFirst, timeToLiveMicros, items);
+                ? new MergeItems(key, type, isFirst, expiry, items)
+                : new PutItems(key, type, isFirst, expiry, items);
     }
 }

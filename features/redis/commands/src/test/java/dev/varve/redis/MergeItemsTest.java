@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.redis.types.CountingRows;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.KeyType;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -26,8 +27,8 @@ class MergeItemsTest {
         List<List<byte[]>> items = List.of(List.of(), List.of(bytes("a")));
         for (boolean flag : new boolean[] {false, true}) {
             for (var operation : List.of(
-                    new MergeItems(bytes("k"), KeyType.LIST, flag, 7, items),
-                    new PutItems(bytes("k"), KeyType.LIST, flag, 7, items))) {
+                    new MergeItems(bytes("k"), KeyType.LIST, flag, flag ? Expiry.in(7) : Expiry.at(7), items),
+                    new PutItems(bytes("k"), KeyType.LIST, flag, flag ? Expiry.in(7) : Expiry.at(7), items))) {
                 assertThat(new RedisNode().decode(operation.encode()))
                         .hasSameClassAs(operation)
                         .usingRecursiveComparison()
@@ -39,7 +40,7 @@ class MergeItemsTest {
     @ParameterizedTest
     @EnumSource(value = KeyType.class, names = "STRING", mode = EnumSource.Mode.EXCLUDE)
     void aLeaderThatKnowsOnlyPutsRefusesAMerge(KeyType type) {
-        ByteBuffer encoded = ByteBuffer.wrap(new MergeItems(bytes("k"), type, false, 0, List.of()).encode());
+        ByteBuffer encoded = ByteBuffer.wrap(new MergeItems(bytes("k"), type, false, Expiry.KEEP, List.of()).encode());
         assertThat(encoded.get()).isEqualTo(RedisNode.PUT_ITEMS);
         PutItems put = PutItems.decode(encoded);
         assertThatThrownBy(() -> Items.of(type).add(new CountingRows(type, false), put.items()))

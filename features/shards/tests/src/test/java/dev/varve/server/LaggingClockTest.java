@@ -140,6 +140,15 @@ class LaggingClockTest {
                 call(redis, "SET key 1 PXAT 4000000000499");
                 call(redis, "HSETEX hash PXAT 4000000000499 FIELDS 1 field 1");
             }
+            for (String node : cluster.nodes()) {
+                String batch = """
+                        {"do":[{"put":{"key":"@","value":"1","expires":"2096-10-02T07:06:40.499Z"}},
+                          {"put":{"key":"@set","type":"set","items":["1"],"expires":"2096-10-02T07:06:40.499Z"}}]}
+                        """;
+                assertThat(cluster.call(node, "POST /v1/batch", null, batch.replace("@", node))
+                                .text())
+                        .contains("results");
+            }
             assertPointsInTime(cluster);
 
             cluster.nodes().forEach(cluster::stop);
@@ -152,6 +161,8 @@ class LaggingClockTest {
         for (String node : cluster.nodes()) {
             try (RedisSocket redis = cluster.redis(node)) {
                 assertThat(call(redis, "PEXPIRETIME key")).as(node).isEqualTo(":4000000000499");
+                assertThat(call(redis, "PEXPIRETIME " + node)).isEqualTo(":4000000000499");
+                assertThat(call(redis, "PEXPIRETIME " + node + "set")).isEqualTo(":4000000000499");
                 assertThat(call(redis, "EXPIRETIME key")).as(node).isEqualTo(":4000000000");
                 assertThat(call(redis, "HPEXPIRETIME hash FIELDS 1 field")).isEqualTo("*1 :4000000000499");
                 for (String command : List.of("EVAL", "EVAL_RO")) {

@@ -145,6 +145,45 @@ class FileDeadlinesTest {
     }
 
     @Test
+    void anImportStoresTheVeryPointInTimeOfItsFile() throws IOException {
+        Instant time = Instant.parse("2100-01-01T00:00:00.499Z");
+        String lines = """
+                {"key":"a","value":"1","expires":"@"}
+                {"key":"fields","type":"hash","part":0,"items":[["a","1","4200000000000"]],"expires":"@"}
+                {"key":"fields","type":"hash","part":1,"items":[["b","1"]],"expires":"@"}
+                {"key":"list","type":"list","part":0,"items":["a"],"expires":"@"}
+                {"key":"list","type":"list","part":1,"items":["b"],"expires":"@"}
+                {"key":"set","type":"set","part":0,"items":["a"],"expires":"@"}
+                """.replace("@", time.toString());
+        imports(ExitCode.OK, "first.ndjson", lines);
+        imports(ExitCode.OK, "again.ndjson", lines);
+        for (int bytes : new int[] {1, 1_100_000, 5_000_000}) {
+            imports(ExitCode.OK, bytes + ".csv", "key,value,expires\n" + bytes + "," + "x".repeat(bytes) + "," + time);
+            assertThat(client.get(("" + bytes).getBytes(UTF_8))).hasSize(bytes);
+        }
+
+        Map<String, Instant> stored = new TreeMap<>();
+        try (RangeReader reader = client.entriesWithItems(RangeQuery.prefix(new byte[0]))) {
+            for (Listed listed = reader.nextListed(); listed != null; listed = reader.nextListed()) {
+                stored.put(new String(listed.key(), UTF_8), reader.expires());
+            }
+        }
+        assertThat(stored)
+                .hasSize(7)
+                .allSatisfy((_, expires) -> assertThat(expires).isEqualTo(time));
+    }
+
+    @Test
+    void aBatchDeletesAKeyWhosePointInTimeHasPassed() {
+        byte[] key = {'k'};
+        client.put(key, key);
+        client.write(
+                new WriteBatch().putUntil(key, key, Instant.ofEpochSecond(1)).put(new byte[] {'l'}, key));
+
+        assertThat(hoursLeft()).isEqualTo(Map.of("l", -1L));
+    }
+
+    @Test
     void anExportedCollectionKeepsItsDeadline() throws IOException {
         imports(ExitCode.OK, "0.6.0.ndjson", """
                 {"key":"jobs","type":"list","part":0,"items":["a"],"ttl":"18000000ms"}

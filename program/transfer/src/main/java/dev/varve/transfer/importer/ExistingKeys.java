@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -128,7 +129,11 @@ final class ExistingKeys {
             long began = CLOCK.millis();
             Contents found = new Contents();
             boolean[] mayBeOwn = {true};
-            read(client.entriesWithItems(only(item.key())), item.key(), listed -> {
+            boolean[] hasPointInTime = {false};
+            RangeReader reader = client.entriesWithItems(only(item.key()));
+            read(reader, item.key(), listed -> {
+                Instant expires = reader.expires();
+                hasPointInTime[0] = expires != null && expires.equals(item.expires());
                 found.add(listed);
                 mayBeOwn[0] = !(listed instanceof Entry entry) || own.hasValue(entry.key(), entry.value());
             });
@@ -136,15 +141,20 @@ final class ExistingKeys {
             if (stored == null) {
                 return Finding.ABSENT;
             }
-            Finding finding = compare(item, wanted, stored, began);
+            // The same point in time is equal, however this machine's clock differs from that of the server.
+            Finding finding = hasPointInTime[0] && hasContents(wanted, stored)
+                    ? Finding.EQUAL
+                    : compare(item, wanted, stored, began);
             return finding == Finding.OTHER && mayBeOwn[0] ? Finding.MAYBE_OWN : finding;
         });
     }
 
     private static Finding compare(Item item, @Nullable KeySummary wanted, KeySummary stored, long readAtMillis) {
-        return wanted != null && wanted.hasContentsOf(stored, CLOCK.millis() + TOLERANCE_MILLIS)
-                ? compareDeadline(item, stored.deadline(), readAtMillis)
-                : Finding.OTHER;
+        return hasContents(wanted, stored) ? compareDeadline(item, stored.deadline(), readAtMillis) : Finding.OTHER;
+    }
+
+    private static boolean hasContents(@Nullable KeySummary wanted, KeySummary stored) {
+        return wanted != null && wanted.hasContentsOf(stored, CLOCK.millis() + TOLERANCE_MILLIS);
     }
 
     /** Compares a {@linkplain Item#isLong long} string, without holding it in memory. */

@@ -64,6 +64,7 @@ public final class Importer {
     private final Signer signer;
     private final Flight flight;
     private final Delays delays;
+    private final PointsInTime points;
     private final OwnWrites own = new OwnWrites();
     private final ExistingKeys existing;
     private final Conflicts conflicts = new Conflicts();
@@ -132,6 +133,7 @@ public final class Importer {
         this.existing = new ExistingKeys(client, outage, own);
         this.flight = new Flight(options.parallel(), this::work);
         this.delays = new Delays(deadlines);
+        this.points = new PointsInTime(client, outage);
     }
 
     /**
@@ -215,7 +217,7 @@ public final class Importer {
     private void addPart(Item part, @Nullable Item next) {
         PartSequence sequence = open != null
                 ? open
-                : new PartSequence(part.key(), client, outage, signer, overwrites ? null : existing);
+                : new PartSequence(part.key(), client, outage, signer, points, overwrites ? null : existing);
         open = sequence.add(next) ? sequence : null;
         sequences.put(part.ordinal(), sequence);
         flight.add(part);
@@ -349,8 +351,9 @@ public final class Importer {
                 finding = overwrites ? Finding.ABSENT : existing.compareLong(item);
                 if (finding == Finding.ABSENT) {
                     signer.announce(item.key(), item.valueBytes());
-                    client.put(
+                    String revision = client.put(
                             item.key(), item.valueBytes(), value, new PutOptions(item.timeLeft(), null, !overwrites));
+                    setPointInTime(item, revision);
                 }
                 break;
             } catch (ConditionFailedException e) {
@@ -370,7 +373,7 @@ public final class Importer {
         }
         outage.answered();
         if (finding == Finding.ABSENT || (finding == Finding.LATE && mayBeStored)) {
-            delays.correct(Delays.late(List.of(item), sentAt));
+            delays.correct(late(List.of(item), sentAt));
         } else {
             progress.step(item.steps());
             if (finding != Finding.EQUAL) {
@@ -444,10 +447,12 @@ public final class Importer {
         if (isPlainPut(entries)) {
             Ready entry = entries.getFirst();
             signer.announce(entry.item().key(), entry.value().length);
-            return client.put(
+            String revision = client.put(
                     entry.item().key(),
                     entry.value(),
                     new PutOptions(entry.item().timeLeft(), expected, ifAbsent));
+            setPointInTime(entry.item(), revision);
+            return revision;
         }
         WriteBatch batch = new WriteBatch();
         for (Ready entry : entries) {
@@ -457,7 +462,12 @@ public final class Importer {
             } else if (expected != null) {
                 batch.ifRevision(item.key(), expected);
             }
-            if (item.part() == null) {
+            Instant expires = points.of(item);
+            if (expires != null) {
+                batch = item.part() == null
+                        ? batch.putUntil(item.key(), entry.value(), expires)
+                        : batch.putUntil(item.part(), expires);
+            } else if (item.part() == null) {
                 batch.put(item.key(), entry.value(), item.timeLeft());
             } else {
                 batch.put(item.current(item.part()));
@@ -467,24 +477,58 @@ public final class Importer {
         return client.write(signer.sign(batch, keys)).revision();
     }
 
-    /** A put takes a value of any length, without a copy as JSON. But only a batch can carry a signature. */
+    /**
+     * A put takes a value of any length, without a copy as JSON. But only a batch can carry a signature, or a point in
+     * time.
+     */
     private boolean isPlainPut(List<Ready> entries) {
-        return entries.size() == 1
-                && (signer.equals(Signer.NONE) || entries.getFirst().value().length > Flight.BATCH_BYTES_MAX);
+        Ready first = entries.getFirst();
+        boolean needsBatch = !signer.equals(Signer.NONE) || points.of(first.item()) != null;
+        return entries.size() == 1 && (!needsBatch || first.value().length > Flight.BATCH_BYTES_MAX);
+    }
+
+    /** Like {@link Delays#late}. No delay postpones a point in time. */
+    private Delays.@Nullable Late late(List<Item> items, long sentAtMillis) {
+        return Delays.late(
+                items.stream().filter(item -> points.of(item) == null).toList(), sentAtMillis);
+    }
+
+    /**
+     * Replaces the time to live of a long string by its point in time, which a plain put cannot carry.
+     *
+     * @param revision that of the string. Another client may have replaced it since
+     */
+    private void setPointInTime(Item item, String revision) {
+        Instant expires = points.of(item);
+        if (expires == null) {
+            return;
+        }
+        while (true) {
+            CollectionPart empty = new CollectionPart(item.key(), "string", 1, List.of(), null);
+            WriteBatch batch = new WriteBatch().ifRevision(item.key(), revision).putUntil(empty, expires);
+            try {
+                var _ = client.write(signer.sign(batch, List.of(item.key())));
+                return;
+            } catch (ConditionFailedException e) {
+                return;
+            } catch (VarveException e) {
+                outage.pauseOrThrow(e);
+            }
+        }
     }
 
     /** Corrects the deadlines of entries whose write was slow. Returns the revision that they have then. */
     private String keepDeadlines(List<Ready> entries, String written, long sentAtMillis) {
         List<Item> items = entries.stream().map(Ready::item).toList();
         String revision = written;
-        Delays.Late late = Delays.late(items, sentAtMillis);
+        Delays.Late late = late(items, sentAtMillis);
         for (int repeats = 0; late != null && delays.mustRepeat(repeats); repeats++) {
             long sentAt = Delays.nowMillis();
             try {
                 revision = write(entries, overwrites ? null : revision);
-                late = Delays.late(items, sentAt);
+                late = late(items, sentAt);
             } catch (VarveException e) { // Such as a write of another client. The entries are stored in any case.
-                late = Delays.late(items, sentAtMillis);
+                late = late(items, sentAtMillis);
                 break;
             }
         }
@@ -522,7 +566,7 @@ public final class Importer {
                 conflict(item);
             }
         }
-        delays.correct(Delays.late(late, lostAtMillis));
+        delays.correct(late(late, lostAtMillis));
         equal.addAndGet(same.size());
         acknowledged(same, null);
         if (!absent.isEmpty()) {
@@ -570,14 +614,14 @@ public final class Importer {
 
     /** Corrects the deadline of a collection whose last part was slow. Each part sets it again. */
     private void keepDeadline(Item item, CollectionPart part, PartSequence sequence, long sentAtMillis) {
-        Delays.Late late = Delays.late(List.of(item), sentAtMillis);
+        Delays.Late late = late(List.of(item), sentAtMillis);
         for (int repeats = 0; late != null && delays.mustRepeat(repeats); repeats++) {
             long sentAt = Delays.nowMillis();
             try {
                 sequence.sendDeadline(item, part);
-                late = Delays.late(List.of(item), sentAt);
+                late = late(List.of(item), sentAt);
             } catch (ConditionFailedException e) {
-                late = Delays.late(List.of(item), sentAtMillis);
+                late = late(List.of(item), sentAtMillis);
                 break;
             }
         }

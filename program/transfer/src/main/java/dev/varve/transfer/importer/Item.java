@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param value reads the value; another thread than that of the source may call it
  * @param part what the item has in place of a value if it is a part of a collection; else null
  * @param ttlStart the time from which the time to live counts; null if it counts from the write
+ * @param expires the deadline as a file has it, whatever the clock of this machine says; else null
  */
 public record Item(
         long ordinal,
@@ -37,7 +38,8 @@ public record Item(
         @Nullable Duration ttl,
         Value value,
         @Nullable CollectionPart part,
-        @Nullable Instant ttlStart) {
+        @Nullable Instant ttlStart,
+        @Nullable Instant expires) {
 
     /** What a member of a collection adds to a write, besides its strings. */
     private static final int MEMBER_BYTES = 64;
@@ -46,7 +48,7 @@ public record Item(
 
     /** An item whose key does not end. */
     public Item(long ordinal, byte[] key, long valueBytes, long steps, int checksum, Value value) {
-        this(ordinal, key, valueBytes, steps, checksum, null, value, null, null);
+        this(ordinal, key, valueBytes, steps, checksum, null, value, null, null, null);
     }
 
     /** An item whose value is at hand. */
@@ -58,7 +60,7 @@ public record Item(
         if (ttl != null) {
             crc.update(ttl.toString().getBytes(StandardCharsets.US_ASCII));
         }
-        return new Item(ordinal, key, value.length, steps, (int) crc.getValue(), ttl, () -> value, null, null);
+        return new Item(ordinal, key, value.length, steps, (int) crc.getValue(), ttl, () -> value, null, null, null);
     }
 
     /** A part of a collection. */
@@ -73,12 +75,13 @@ public record Item(
             }
         }
         long bytes = part.sizeBytes() + (long) MEMBER_BYTES * part.items().size();
-        return new Item(ordinal, part.key(), bytes, steps, (int) crc.getValue(), part.ttl(), NO_VALUE, part, null);
+        return new Item(
+                ordinal, part.key(), bytes, steps, (int) crc.getValue(), part.ttl(), NO_VALUE, part, null, null);
     }
 
     /** Returns this item with a fixed deadline, which no delay of its write postpones. */
     public Item readAt(Instant now) {
-        return new Item(ordinal, key, valueBytes, steps, checksum, ttl, value, part, now);
+        return new Item(ordinal, key, valueBytes, steps, checksum, ttl, value, part, now, null);
     }
 
     /** Returns this item, which has no time to live, with a deadline. The checksum does not depend on {@code now}. */
@@ -87,7 +90,7 @@ public record Item(
         CollectionPart dated =
                 part == null ? null : new CollectionPart(key, part.type(), part.part(), part.items(), left);
         int sum = checksum ^ Long.hashCode(deadline.toEpochMilli());
-        return new Item(ordinal, key, valueBytes, steps, sum, left, value, dated, now);
+        return new Item(ordinal, key, valueBytes, steps, sum, left, value, dated, now, deadline);
     }
 
     /** Whether the deadline had passed when the item was read. It keeps its ordinal, but is not sent. */

@@ -10,6 +10,7 @@ import dev.varve.client.VarveException;
 import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.transfer.Outage;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -34,6 +35,7 @@ final class PartSequence {
     private final VarveClient client;
     private final Outage outage;
     private final Signer signer;
+    private final PointsInTime points;
 
     /** Null if the import overwrites. */
     private final @Nullable ExistingKeys existing;
@@ -61,7 +63,14 @@ final class PartSequence {
 
     private volatile boolean isRefused;
 
-    PartSequence(byte[] key, VarveClient client, Outage outage, Signer signer, @Nullable ExistingKeys existing) {
+    PartSequence(
+            byte[] key,
+            VarveClient client,
+            Outage outage,
+            Signer signer,
+            PointsInTime points,
+            @Nullable ExistingKeys existing) {
+        this.points = points;
         this.signer = signer;
         this.key = key;
         this.client = client;
@@ -151,7 +160,7 @@ final class PartSequence {
             try {
                 written(
                         part,
-                        client.write(batch(item.current(part), expected, isLast))
+                        client.write(batch(item.current(part), points.of(item), expected, isLast))
                                 .revision());
                 outage.answered();
                 return;
@@ -239,14 +248,17 @@ final class PartSequence {
         }
     }
 
-    private WriteBatch batch(CollectionPart part, @Nullable String expected, boolean isLast) {
+    private WriteBatch batch(
+            CollectionPart part, @Nullable Instant expires, @Nullable String expected, boolean isLast) {
         WriteBatch batch = new WriteBatch();
-        if (datesFields) { // These do no harm twice, and a merge keeps the fields of other clients.
-            batch = existing == null ? batch.put(part) : batch.merge(part);
-        } else if (existing == null && part.part() == 0) {
-            batch.put(part);
+        // With dated fields a part does no harm twice, and a merge keeps the fields of other clients.
+        if (!datesFields && (existing != null || part.part() > 0)) {
+            batch = expected == null ? batch.ifAbsent(key) : batch.ifRevision(key, expected);
+        }
+        if (datesFields && existing != null) {
+            batch = expires == null ? batch.merge(part) : batch.mergeUntil(part, expires);
         } else {
-            (expected == null ? batch.ifAbsent(key) : batch.ifRevision(key, expected)).put(part);
+            batch = expires == null ? batch.put(part) : batch.putUntil(part, expires);
         }
         byte[] marker = Marker.of(key);
         if (marker != null && existing != null && !isLast) {
