@@ -51,6 +51,9 @@ final class Decider {
     /** The latest {@link ExpiryTime} that was proposed in this epoch and has not failed, or 0. */
     private long expiryTimeMicros;
 
+    /** The log may have this time, also after a write has failed. A run that judges by an earlier one logs this. */
+    long leastTimeMicros;
+
     /** Its write, until that has ended. */
     private @Nullable PendingCommand expiryTimeWrite;
 
@@ -80,6 +83,7 @@ final class Decider {
     /** Forgets the writes of the epoch that ends. */
     void endEpoch() {
         expiryTimeMicros = 0;
+        leastTimeMicros = 0;
         expiryTimeWrite = null;
         lastWrite = null;
         expiring.clear();
@@ -173,7 +177,7 @@ final class Decider {
         PriorState prior = new PriorState(pending, state, sequencer.slowRuns, memory, slow, quickSteps);
         ShardHooks shard = sequencer.shard();
         prior.foreign = shard == null ? null : shard.foreignKeys(pending, prior);
-        prior.judgeAt(pin.micros(pending));
+        prior.judgeAt(pending.role == null ? 0 : pending.role.judgedMicros());
         Proposer log = pending.role == null ? sequencer.proposer() : pending.role.proposer(sequencer.proposer());
         return new Run(pending, prior, state, requests, log, failedWrites);
     }
@@ -256,11 +260,13 @@ final class Decider {
     }
 
     /** Proposes that the deadlines up to a time have passed. Returns why that is not possible, or null. */
-    private @Nullable StoreException logTime(long micros) {
+    private @Nullable StoreException logTime(long judgedMicros) {
+        long micros = Math.max(judgedMicros, leastTimeMicros);
         PendingCommand write = sequencer.systemWrite(outcome -> {});
         StoreException refusal = proposeSystem(write, new ExpiryTime(micros), new Expiries.Part());
         if (refusal == null) {
             expiryTimeMicros = micros;
+            leastTimeMicros = micros;
             expiryTimeWrite = write;
             ShardHooks shard = sequencer.shard();
             if (shard != null) {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  * <li>a slow run whose earlier run was dropped because a key expired. A spanning write keeps it until its decision;
  * <li>the lock of a spanning write whose scan has met a deadline, until it is prepared;
- *   <li>likewise the lock of a hash with deadlines, after a field has expired under another lock.
+ *   <li>likewise the lock of a range or hash with deadlines, after an expiry has ended another lock.
  * </ul>
  *
  * <p>Guarded by the sequencer's lock, except for {@link #blocksOthers}.
@@ -29,9 +29,6 @@ final class ExpiryPin {
     /** The command that pins the expiry time, or null. */
     private @Nullable PendingCommand holder;
 
-    /** The time by which the holder's further runs judge deadlines, or 0 for the present one. */
-    private long judgedMicros;
-
     private long pinnedSinceNanos;
 
     /** See {@link #blocksOthers}. Written under the lock. */
@@ -45,22 +42,12 @@ final class ExpiryPin {
         this.waiting = waiting;
     }
 
-    /**
-     * Lets a command pin the expiry time, unless that is pinned already.
-     *
-     * @param micros the time for its further runs, which the log has not passed; or 0
-     */
-    void pin(PendingCommand command, long micros) {
+    /** Lets a command pin the expiry time, unless that is pinned already. */
+    void pin(PendingCommand command) {
         if (holder == null) {
             holder = command;
-            judgedMicros = micros;
             pinnedSinceNanos = state.nanos();
         }
-    }
-
-    /** Returns the time by which a new run judges deadlines, or 0 for the present one. */
-    long micros(PendingCommand pending) {
-        return holder != null && holder == pending.owner() ? judgedMicros : 0;
     }
 
     /** Makes a command wait if the expiry time is pinned. Returns whether the command waits. */

@@ -136,6 +136,21 @@ public final class OverdueKeys {
         });
     }
 
+    /** Returns a snapshot without the keys that have expired by a time. The log must have decided their deadlines. */
+    public static Snapshot snapshotAt(Store store, long micros) {
+        return store.reader().snapshot(new StoreReader.Expired() {
+            @Override
+            public boolean hasPassed(long deadlineMicros, long revision) {
+                return deadlineMicros <= micros;
+            }
+
+            @Override
+            public boolean isSurelyAhead(long deadlineMicros) {
+                return deadlineMicros > micros;
+            }
+        });
+    }
+
     /** Returns the revision of a key, or 0 if it is absent or has expired. May read the disk. */
     public long revision(Store store, byte[] key, Consistency consistency) {
         try (Snapshot now = snapshot(store, consistency)) {

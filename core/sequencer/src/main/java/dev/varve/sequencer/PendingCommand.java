@@ -458,6 +458,20 @@ public final class PendingCommand implements WriteCallback {
         keys.forEach(key -> used.add(new HeldKey(key.key)));
     }
 
+    /** Like {@link #use(Collection)}. Returns whether the command has named or remembered not all of these keys. */
+    boolean name(Collection<? extends HeldKey> keys) {
+        Set<HeldKey> further = new HashSet<>();
+        keys.forEach(key -> further.add(new HeldKey(key.key)));
+        userKeys().forEach(key -> further.remove(new HeldKey(key)));
+        use(further);
+        return !further.isEmpty();
+    }
+
+    /** Returns whether a run was dropped because a deadline has passed that it had taken as not passed. */
+    public boolean hasLostToExpiry() {
+        return expiredDuringRun;
+    }
+
     /** Adds a range that a stopped run has tried to delete. The command must enter its queues again. */
     void use(KeyRange range) {
         deletable = Stream.concat(deletable.stream(), Stream.of(range)).toList();

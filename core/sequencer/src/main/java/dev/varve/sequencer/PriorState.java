@@ -535,7 +535,7 @@ final class PriorState extends RunMemory {
     }
 
     @Override
-    public void passTimeOfFields(byte @Nullable [] head) {
+    public long passTimeOfFields(byte @Nullable [] head) {
         long dueMicros = Math.max(1, host.expiry().earliestMicros()); // A new leader reports 0, which is not "never".
         try {
             dueMicros = head == null ? dueMicros : Head.decode(head).fieldsDueMicros();
@@ -546,6 +546,7 @@ final class PriorState extends RunMemory {
         if (dueMicros != 0 && mayHavePassed(dueMicros)) {
             passTime(nowMicros());
         }
+        return dueMicros == 0 ? Long.MAX_VALUE : dueMicros;
     }
 
     /** Takes the deadlines up to a time as passed, as far as they have. */

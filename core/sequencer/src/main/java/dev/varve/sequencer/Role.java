@@ -25,6 +25,11 @@ public interface Role {
         return own;
     }
 
+    /** Returns the time by which a new run judges deadlines, or 0 for the present one. The clock has reached it. */
+    default long judgedMicros() {
+        return 0;
+    }
+
     /** Returns the proposer that encodes the write of a new run. */
     default Proposer proposer(Proposer log) {
         return log;

@@ -44,8 +44,12 @@ public interface RunState extends ReadCosts {
     /** Notes that the run deletes a range. Of its overdue keys, as many expire first as fit into one write. */
     void replaces(KeyRange range);
 
-    /** Lets the deadlines up to now pass, if a hash may have an overdue field. Null stands for any hash. */
-    void passTimeOfFields(byte @Nullable [] head);
+    /**
+     * Lets the deadlines up to now pass, if a hash may have an overdue field. Null stands for any key or field.
+     *
+     * @return a time before which none expires, or the largest number
+     */
+    long passTimeOfFields(byte @Nullable [] head);
 
     /** Takes the memory that the {@link ForeignKeys} need by now. */
     void holdForeignKeys();

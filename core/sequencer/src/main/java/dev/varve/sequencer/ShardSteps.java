@@ -192,7 +192,7 @@ public final class ShardSteps {
     public void keep(Run run) {
         decider.users.started(run);
         if (run.pending.expiredDuringRun) {
-            decider.pin.pin(run.pending, 0);
+            decider.pin.pin(run.pending);
         }
     }
 
@@ -286,13 +286,20 @@ public final class ShardSteps {
 
     // ---- Expiry and sweeps ----
 
-    /**
-     * Keeps the {@link ExpiryTime} from advancing for a command, unless another one does that already.
-     *
-     * @param micros the time by which its further runs judge deadlines
-     */
-    public void pinTime(PendingCommand holder, long micros) {
-        decider.pin.pin(holder, micros);
+    /** Keeps the {@link ExpiryTime} from advancing for a command, unless another one does that already. */
+    public void pinTime(PendingCommand holder) {
+        decider.pin.pin(holder);
+    }
+
+    /** Returns the row for a write of the shard that lets the deadlines up to now pass. */
+    public ExpiryTime presentTime() {
+        decider.leastTimeMicros = state().clusterMicros();
+        return new ExpiryTime(decider.leastTimeMicros);
+    }
+
+    /** Lets the next attempt of a command name the keys that a run has used. Returns whether any were not named. */
+    public boolean nameKeys(Run run) {
+        return run.pending.name(run.prior.used());
     }
 
     /** Ends the pin if this command has it. */

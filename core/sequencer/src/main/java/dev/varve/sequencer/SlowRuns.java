@@ -157,7 +157,7 @@ final class SlowRuns implements RunBudget.Host {
     private void pinExpiryTime(Run run) {
         lock.lock();
         try {
-            pin.pin(run.pending, 0);
+            pin.pin(run.pending);
         } finally {
             lock.unlock();
         }

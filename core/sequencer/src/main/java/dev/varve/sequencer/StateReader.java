@@ -110,6 +110,9 @@ public interface StateReader {
     /** Returns the cluster time in microseconds since 1970, with which deadlines are compared. */
     long clusterMicros();
 
+    /** Lets the leader's clock jump to a time that another shard has reached, if that is later. Never blocks. */
+    void advanceClock(long micros);
+
     /** Returns the wall clock in microseconds since 1970, to convert times that clients give. */
     long wallMicros();
 

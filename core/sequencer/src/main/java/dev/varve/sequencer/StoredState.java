@@ -185,6 +185,11 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public void advanceClock(long micros) {
+        state.log().clock().advance(micros);
+    }
+
+    @Override
     public long wallMicros() {
         return state.environment().wallMicros();
     }

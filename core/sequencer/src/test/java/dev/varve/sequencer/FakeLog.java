@@ -349,6 +349,11 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
     }
 
     @Override
+    public void advanceClock(long micros) {
+        timeMicros = Math.max(timeMicros, micros);
+    }
+
+    @Override
     public Lookup lookupNote(byte[] key, boolean resident) {
         Entry entry = notes.get(key);
         return coldNotes && resident ? Lookup.COLD : entry == null ? Lookup.ABSENT : Lookup.found(entry);

@@ -238,6 +238,11 @@ final class WriteSequencerStressTest {
         }
 
         @Override
+        public void advanceClock(long micros) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
         public void close() {
             lock.lock();
             try {

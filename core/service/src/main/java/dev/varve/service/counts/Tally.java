@@ -35,8 +35,9 @@ public final class Tally {
      * The state that an update counts. It must be closed, unless an update has begun with it.
      *
      * @param micros the latest deadline that has passed
+     * @param isGiven whether the reader has chosen that time, which may then be earlier than that of the last moment
      */
-    public record Moment(long micros, Snapshot snapshot) {}
+    public record Moment(long micros, boolean isGiven, Snapshot snapshot) {}
 
     /** Reading a change from the log takes about as long as counting so many keys. */
     private static final int KEYS_PER_CHANGE = 4;
@@ -96,7 +97,12 @@ public final class Tally {
 
     /** Returns the present state. Any thread may call this. */
     public Moment now() {
-        return new Moment(overdue.latestMicros(Consistency.STALE), overdue.snapshot(store, Consistency.STALE));
+        return new Moment(overdue.latestMicros(Consistency.STALE), false, overdue.snapshot(store, Consistency.STALE));
+    }
+
+    /** Like {@link #now}, with the deadlines up to a time as passed; see {@link OverdueKeys#snapshotAt}. */
+    public Moment at(long micros) {
+        return new Moment(micros, true, OverdueKeys.snapshotAt(store, micros));
     }
 
     /**
@@ -143,6 +149,9 @@ public final class Tally {
 
     /** Begins an update. Its moment must not be earlier than that of the last one. */
     public void begin(Moment moment) {
+        if (moment.isGiven && moment.micros < targetMicros) {
+            abandon(); // The count lacks keys that have expired since.
+        }
         targetMicros = moment.micros;
         target = moment.snapshot;
         refinements = 0;

@@ -108,10 +108,12 @@ public final class KeyCounter {
     /**
      * Counts the keys of some ranges in the replica of a read, as they are during this call. The result fails with a
      * {@link ServiceException}. The caller must cancel it if it gives up.
+     *
+     * @param passedMicros the time up to which deadlines have passed; 0 for the present one
      */
-    public CompletableFuture<KeyCount> countNow(Reading reading, List<KeyRange> ranges) {
+    public CompletableFuture<KeyCount> countNow(Reading reading, List<KeyRange> ranges, long passedMicros) {
         Waiter waiter = new Waiter(reading.caller.tenant(), null, new CompletableFuture<>());
-        shared(reading.replica, ranges, Tally.EXACT_KEYS).joinNow(waiter);
+        shared(reading.replica, ranges, Tally.EXACT_KEYS).joinNow(waiter, passedMicros);
         return waiter.result;
     }
 
@@ -222,16 +224,18 @@ public final class KeyCounter {
             start(waiter.tenant);
         }
 
-        void joinNow(Waiter waiter) {
+        void joinNow(Waiter waiter, long passedMicros) {
             synchronized (this) {
-                fixMoment().waiters.add(waiter);
+                fixMoment(passedMicros == 0 ? tally.now() : tally.at(passedMicros))
+                        .waiters
+                        .add(waiter);
             }
             start(waiter.tenant);
         }
 
         /** Queues an update to the present state, for all requests that have none. */
-        private synchronized Update fixMoment() {
-            updates.add(new Update(tally.now(), new ArrayList<>(waiting)));
+        private synchronized Update fixMoment(Tally.Moment moment) {
+            updates.add(new Update(moment, new ArrayList<>(waiting)));
             waiting.clear();
             return updates.getLast();
         }
@@ -321,7 +325,7 @@ public final class KeyCounter {
         /** Takes the next update, and returns its moment. */
         private synchronized Tally.Moment admit() {
             if (updates.isEmpty()) {
-                fixMoment();
+                fixMoment(tally.now());
             }
             Update next = updates.remove();
             served.addAll(next.waiters);

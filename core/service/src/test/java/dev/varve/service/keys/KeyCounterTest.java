@@ -249,7 +249,7 @@ class KeyCounterTest {
         List<CompletableFuture<KeyCount>> counts = new ArrayList<>();
         for (int keys = 1000; keys <= 3000; keys += 1000) {
             change(0, keys, _ -> Action.PUT);
-            counts.add(counter.countNow(reading, RANGES));
+            counts.add(counter.countNow(reading, RANGES, 0));
         }
         deleteRange(0, 3000);
 

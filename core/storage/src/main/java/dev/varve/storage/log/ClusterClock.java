@@ -121,6 +121,17 @@ public final class ClusterClock {
         return jump;
     }
 
+    /** Like {@link #jump}, on a leader that has decided on its first jump. Does nothing on any other node. */
+    public void advance(long toMicros) {
+        if (toMicros > micros()) {
+            synchronized (this) {
+                if (ledMicros() != UNKNOWN) {
+                    jump(UNKNOWN, toMicros);
+                }
+            }
+        }
+    }
+
     /** Lets the clock run a thousandth slower, or at its usual speed again. Does nothing on a follower. */
     public synchronized void slowDown(boolean slow) {
         Point leading = led;

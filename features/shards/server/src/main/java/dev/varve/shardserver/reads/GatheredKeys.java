@@ -152,7 +152,7 @@ final class GatheredKeys implements SpanningKeys, AutoCloseable {
         }
         holds.add(hold);
         Snapshot snapshot = replica.overdue().snapshot(replica.store(), Consistency.LINEARIZABLE);
-        opened.addFirst(new Local(replica, snapshot));
+        opened.addFirst(new Local(replica, snapshot, 0));
         return Optional.of(opened.getFirst());
     }
 

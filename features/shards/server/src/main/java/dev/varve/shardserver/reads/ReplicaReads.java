@@ -32,6 +32,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -227,7 +228,7 @@ final class ReplicaReads {
             ShardSnapshots snapshots) {
         if (shards.size() == 1) {
             var question = ShardQuestion.snapshot(
-                    reads, caller.tenant(), shards.getFirst(), use, ShardQuestion.UNLOCKED, Math.max(0, floor));
+                    reads, caller.tenant(), shards.getFirst(), use, ShardQuestion.UNLOCKED, Math.max(0, floor), 0);
             ShardSnapshot unlocked = ask(caller, terms, question);
             if (!unlocked.metPrepared()) {
                 return snapshots.add(unlocked).revision();
@@ -288,7 +289,8 @@ final class ReplicaReads {
 
     /**
      * Opens a snapshot in each of some locked shards, and then confirms all locks, which ends them. So the snapshots
-     * show the locked keys at one moment.
+     * show the locked keys at one moment. All judge deadlines by the latest time of any shard: a shard that may have a
+     * deadline before that logs this time, and gets another snapshot.
      *
      * @param rangesOf returns the ranges for the snapshot of a shard; none if the shard needs no snapshot
      * @param floor each shard with a snapshot is raised to this revision first
@@ -303,19 +305,30 @@ final class ReplicaReads {
             ShardSnapshots snapshots) {
         long deadlineNanos = reads.nanos() + TimeUnit.MILLISECONDS.toNanos(LOCKED_MILLIS_MAX);
         ReadTerms brief = new ReadTerms(Consistency.LINEARIZABLE, terms.least(), null, deadlineNanos);
-        List<ShardQuestion<ShardSnapshot>> questions = new ArrayList<>();
-        for (ShardReply.Locked shard : locks.shards()) {
-            List<KeyRange> own = rangesOf.apply(shard.descriptor());
-            if (!own.isEmpty()) {
-                questions.add(ShardQuestion.snapshot(reads, caller.tenant(), own, use, shard.revision(), floor));
+        LongConsumer open = passedMicros -> {
+            List<ShardQuestion<ShardSnapshot>> questions = new ArrayList<>();
+            for (ShardReply.Locked shard : locks.shards()) {
+                List<KeyRange> own = rangesOf.apply(shard.descriptor());
+                if (!own.isEmpty() && (passedMicros == 0 || shard.dueMicros() <= passedMicros)) {
+                    questions.add(ShardQuestion.snapshot(
+                            reads, caller.tenant(), own, use, shard.revision(), floor, passedMicros));
+                }
             }
+            var _ = reads.tasks.inParallel(questions, question -> snapshots.add(ask(caller, brief, question)));
+        };
+        open.accept(0);
+        // A later lock may show a write that has followed an expiry under an earlier one. The snapshots know that time.
+        long micros =
+                snapshots.all().stream().mapToLong(ShardSnapshot::openedMicros).reduce(locks.latestMicros(), Math::max);
+        if (locks.shards().size() > 1 && locks.lags(micros)) {
+            awaitStep(locks, done -> locks.passTime(micros, done));
+            open.accept(micros);
         }
-        var _ = reads.tasks.inParallel(questions, question -> snapshots.add(ask(caller, brief, question)));
         awaitStep(locks, locks::confirm);
     }
 
     /** Takes a step of some locks, and waits for its end. */
-    static void awaitStep(LockSet locks, Consumer<Consumer<@Nullable Setback>> step) {
+    private static void awaitStep(LockSet locks, Consumer<Consumer<@Nullable Setback>> step) {
         try {
             Tasks.await(done -> step.accept(setback -> done.accept(setback == null ? null : setback.failure())));
         } catch (StoreException e) {

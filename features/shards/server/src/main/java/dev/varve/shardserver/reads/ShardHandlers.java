@@ -2,6 +2,7 @@ package dev.varve.shardserver.reads;
 
 import dev.varve.protocol.SpaceUsage;
 import dev.varve.replication.rpc.Empty;
+import dev.varve.sequencer.OverdueKeys;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.counts.KeyCount;
@@ -37,8 +38,10 @@ final class ShardHandlers {
             Use use,
             long locked,
             long floor,
+            long passedMicros,
             Consumer<ShardSnapshot> done) {
-        Runnable open = () -> reading.whenTimeIsLogged(() -> done.accept(open(reading, ranges, use)));
+        Runnable openNow = () -> done.accept(open(reading, ranges, use, passedMicros));
+        Runnable open = passedMicros == 0 ? () -> reading.whenTimeIsLogged(openNow) : openNow;
         Runnable begin = () -> {
             reading.requireOwn(ShardReads.hull(ranges));
             reading.whenApplied(
@@ -54,19 +57,20 @@ final class ShardHandlers {
         }
     }
 
-    private static ShardSnapshot open(RoutedReading reading, List<KeyRange> ranges, Use use) {
+    private static ShardSnapshot open(RoutedReading reading, List<KeyRange> ranges, Use use, long passedMicros) {
         Runnable hold = reading.hold();
         Runnable release = hold;
         try {
             long settled = reading.settledRevision();
             reading.mark();
-            Snapshot snapshot = reading.snapshot();
+            Snapshot snapshot =
+                    passedMicros == 0 ? reading.snapshot() : OverdueKeys.snapshotAt(reading.store, passedMicros);
             release = () -> {
                 snapshot.close();
                 hold.run();
             };
             CompletableFuture<KeyCount> count =
-                    use == Use.COUNT ? reading.reads.counter.countNow(reading, ranges) : null;
+                    use == Use.COUNT ? reading.reads.counter.countNow(reading, ranges, passedMicros) : null;
             if (count != null) {
                 Runnable close = release;
                 release = () -> {
@@ -80,7 +84,7 @@ final class ShardHandlers {
             return new ShardSnapshot(
                     ranges,
                     reading.replica.keys(snapshot),
-                    new ShardSnapshot.Local(reading.replica, snapshot),
+                    new ShardSnapshot.Local(reading.replica, snapshot, passedMicros),
                     release,
                     count,
                     metPrepared || reading.isStale() ? settled : snapshot.revision(),
@@ -185,7 +189,7 @@ final class ShardHandlers {
             if (!reading.hasTime() && reading.mayBeOverdue(shown.mark().earliestMicros())) {
                 reading.whenTimeIsLogged(() -> show(reading, keys, bytesMax, isSent, done));
             } else {
-                done.accept(shown);
+                done.accept(shown.at(reading.replica.timeMicros()));
             }
         } finally {
             free.run();

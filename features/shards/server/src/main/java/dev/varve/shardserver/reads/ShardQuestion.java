@@ -54,17 +54,26 @@ record ShardQuestion<A>(
      *
      * @param locked the revision that the lock of the ranges has shown, or {@link #UNLOCKED}
      * @param floor the shard is raised to this revision first
+     * @param passedMicros the time up to which deadlines have passed, which the lock has logged; 0 for the present one
      */
     static ShardQuestion<ShardSnapshot> snapshot(
-            ShardReads reads, Tenant tenant, List<KeyRange> ranges, Use use, long locked, long floor) {
+            ShardReads reads,
+            Tenant tenant,
+            List<KeyRange> ranges,
+            Use use,
+            long locked,
+            long floor,
+            long passedMicros) {
         return new ShardQuestion<>(
                 ShardReads.hull(ranges),
-                out -> (use == Use.COUNT
-                                ? write(out, ReadCodec.COUNTED_SNAPSHOT, ranges)
-                                : write(out, ReadCodec.SNAPSHOT, ranges).flag(use == Use.SCAN))
-                        .i64(locked)
-                        .i64(floor),
-                (reading, done) -> ShardHandlers.snapshot(reading, ranges, use, locked, floor, done),
+                out -> writeTime(
+                        (use == Use.COUNT
+                                        ? write(out, ReadCodec.COUNTED_SNAPSHOT, ranges)
+                                        : write(out, ReadCodec.SNAPSHOT, ranges).flag(use == Use.SCAN))
+                                .i64(locked)
+                                .i64(floor),
+                        passedMicros),
+                (reading, done) -> ShardHandlers.snapshot(reading, ranges, use, locked, floor, passedMicros, done),
                 (snapshot, out) -> snapshot.write(out, reads.others().lend(snapshot, tenant), reads.nanos()),
                 (in, from) -> ShardSnapshot.read(
                         in, ranges, RemoteSnapshot.kept(reads, tenant, from, in.i64()), reads.nanos()));
@@ -176,11 +185,13 @@ record ShardQuestion<A>(
                     for (Stored key : shown.keys()) {
                         var _ = key == null ? out.flag(false) : ReadCodec.stored(out.flag(true), key);
                     }
+                    writeTime(out, shown.timeMicros());
                 },
                 (in, _) -> new Shown(
                         ReadCodec.mark(in),
                         in.i64(),
-                        in.<@Nullable Stored>list(() -> in.flag() ? ReadCodec.stored(in) : null)));
+                        in.<@Nullable Stored>list(() -> in.flag() ? ReadCodec.stored(in) : null),
+                        in.i64Or(0)));
     }
 
     /** Round two of {@link TwoRounds}. The result says whether the keys are unchanged. */
@@ -219,9 +230,16 @@ record ShardQuestion<A>(
     static @Nullable ShardQuestion<?> read(int kind, BodyReader in, ShardReads reads, Tenant tenant, ReadTerms terms) {
         return switch (kind) {
             case ReadCodec.SNAPSHOT ->
-                snapshot(reads, tenant, in.list(in::range), in.flag() ? Use.SCAN : Use.READ, in.i64(), in.i64());
+                snapshot(
+                        reads,
+                        tenant,
+                        in.list(in::range),
+                        in.flag() ? Use.SCAN : Use.READ,
+                        in.i64(),
+                        in.i64(),
+                        in.i64Or(0));
             case ReadCodec.COUNTED_SNAPSHOT ->
-                snapshot(reads, tenant, in.list(in::range), Use.COUNT, in.i64(), in.i64());
+                snapshot(reads, tenant, in.list(in::range), Use.COUNT, in.i64(), in.i64(), in.i64Or(0));
             case ReadCodec.SNAPSHOT_COUNT -> countOf(in.i64());
             case ReadCodec.SNAPSHOT_TIME -> timeOf(in.i64());
             case ReadCodec.RAISE -> raise(in.list(in::range), in.i64());
@@ -239,6 +257,13 @@ record ShardQuestion<A>(
             case ReadCodec.ARE_UNCHANGED -> areUnchanged(in.list(() -> Unchanged.of(in.longBytes(), in.i64())));
             default -> null;
         };
+    }
+
+    /** Writes an optional time at the end of a message. */
+    private static void writeTime(BodyWriter out, long micros) {
+        if (micros != 0) {
+            out.i64(micros);
+        }
     }
 
     private static BodyWriter write(BodyWriter out, int kind, List<KeyRange> ranges) {

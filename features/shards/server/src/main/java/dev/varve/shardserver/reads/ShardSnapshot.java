@@ -44,16 +44,20 @@ record ShardSnapshot(
         COUNT
     }
 
-    /** A snapshot of a replica on this node. */
-    record Local(Replica replica, Snapshot snapshot, StoredKeys keys) {
+    /**
+     * A snapshot of a replica on this node.
+     *
+     * @param givenMicros the time by which it judges deadlines; 0 for the logged one
+     */
+    record Local(Replica replica, Snapshot snapshot, StoredKeys keys, long givenMicros) {
 
-        Local(Replica replica, Snapshot snapshot) {
-            this(replica, snapshot, replica.keys(snapshot));
+        Local(Replica replica, Snapshot snapshot, long givenMicros) {
+            this(replica, snapshot, replica.keys(snapshot), givenMicros);
         }
 
         /** Returns the time up to which deadlines have passed. May read the disk. */
         long passedMicros() {
-            return replica.overdue().passedMicros(snapshot.revision());
+            return givenMicros != 0 ? givenMicros : replica.overdue().passedMicros(snapshot.revision());
         }
     }
 

@@ -50,15 +50,17 @@ final class ShardSnapshots implements StoredKeys, AutoCloseable {
         return handed;
     }
 
-    /** Takes a snapshot over, and returns it. */
+    /** Takes a snapshot over, and returns it. It replaces an earlier one of the same ranges. */
     ShardSnapshot add(ShardSnapshot snapshot) {
+        ShardSnapshot unused;
         synchronized (this) {
-            if (!closed) {
-                snapshots.put(Descriptor.start(snapshot.ranges().getFirst()), snapshot);
-                return snapshot;
-            }
+            unused = closed
+                    ? snapshot
+                    : snapshots.put(Descriptor.start(snapshot.ranges().getFirst()), snapshot);
         }
-        snapshot.close();
+        if (unused != null) {
+            unused.close();
+        }
         return snapshot;
     }
 

@@ -160,18 +160,23 @@ final class SpanningRead implements SpanningKeys.Steps {
                             ServiceException.Kind.OVERLOADED, "this node lacks memory for the keys"));
                 }
                 try {
-                    ReplicaReads.awaitStep(locks, locks::refreshTimes);
                     List<KeyRange> cut = locks.shards().stream()
                             .flatMap(shard -> ShardReads.clip(ranges, shard.descriptor()).stream())
                             .toList();
-                    LockedKeys locked =
-                            new LockedKeys(locks.keys(), locks.shown(), cut, snapshots, lockedMicros(locks));
+                    Supplier<LockedKeys> shown =
+                            () -> new LockedKeys(locks.keys(), locks.shown(), cut, snapshots, lockedMicros(locks));
                     reads.replicas.openAndConfirm(
-                            caller, reading.terms, locks, locked::rangesToOpen, ShardSnapshot.Use.READ, 0, snapshots);
+                            caller,
+                            reading.terms,
+                            locks,
+                            shown.get()::rangesToOpen,
+                            ShardSnapshot.Use.READ,
+                            0,
+                            snapshots);
                     locks.shards().forEach(shard -> reads.shards.router().answered(shard.revision()));
                     // The shards may have seen a change of rights before this node has.
                     reads.shards.host().peers().awaitUsers(locks.revision(), reads.at(reading.terms.deadlineNanos()));
-                    return apply(step, locked);
+                    return apply(step, shown.get());
                 } finally {
                     free.run();
                 }

@@ -154,7 +154,7 @@ class ReadBytesTest {
         question(
                 "snapshot",
                 ShardQuestion.snapshot(
-                        reads, Tenant.SYSTEM, RANGES, ShardSnapshot.Use.SCAN, ShardQuestion.UNLOCKED, 2));
+                        reads, Tenant.SYSTEM, RANGES, ShardSnapshot.Use.SCAN, ShardQuestion.UNLOCKED, 2, 0));
         ShardSnapshot snapshot = new ShardSnapshot(
                 RANGES, served.replica().store().reader().newest(), null, () -> {}, null, 3, true, 4, 5, 0);
         note("snapshot result", written(out -> snapshot.write(out, LEASE, 0)));
@@ -162,7 +162,7 @@ class ReadBytesTest {
         both("count", ShardQuestion.estimate(RANGES), new KeyCount(1, 2));
         question(
                 "counted snapshot",
-                ShardQuestion.snapshot(reads, Tenant.SYSTEM, RANGES, ShardSnapshot.Use.COUNT, 1, 2));
+                ShardQuestion.snapshot(reads, Tenant.SYSTEM, RANGES, ShardSnapshot.Use.COUNT, 1, 2, 0));
         both("count of a snapshot", ShardQuestion.countOf(7), new KeyCount(1, 2));
         both("time of a snapshot", ShardQuestion.timeOf(7), 3L);
         SpaceUsage.Child child = new SpaceUsage.Child(ShownKey.of(bytes("n")), true, 4, 5, false);

@@ -62,6 +62,9 @@ final class HeldLock implements Role {
     /** The space in the log that a prepared lock has reserved for its finish. */
     int finishBytes;
 
+    /** The time by which all reads of the lock judge deadlines; 0 until it has shown its keys. */
+    long timeMicros;
+
     /** The earliest deadline of the keys that the lock has shown as present. */
     long earliestLiveMicros = Long.MAX_VALUE;
 

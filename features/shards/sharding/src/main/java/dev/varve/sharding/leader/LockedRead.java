@@ -56,7 +56,10 @@ final class LockedRead implements Operation, Role {
     private final PendingCommand pending;
     private @Nullable ShardReply reply;
 
-    /** Whether the command has failed because the lock is not held any more. */
+    /** The logged time when the run has ended. */
+    private long loggedMicros;
+
+    /** Whether the command has failed because the lock is not valid any more. */
     private boolean isLost;
 
     /** Whether the lock takes the pin of the expiry time if the read meets a deadline. A range may have very many. */
@@ -90,6 +93,7 @@ final class LockedRead implements Operation, Role {
             List<@Nullable Stored> shown = new ArrayList<>(keys.size());
             BitSet indexed = new BitSet();
             long bytes = 0;
+            long dueMicros = ranges.isEmpty() ? Long.MAX_VALUE : run.passTimeOfFields(null);
             for (byte[] key : keys) {
                 int lengthMax = bytes < replyBytes(view) ? ShardReply.SHORT_BYTES : -1;
                 Stored found = run.show(key, lengthMax);
@@ -103,15 +107,16 @@ final class LockedRead implements Operation, Role {
                 bytes += found == null || found.value() == null ? 0 : found.length();
                 indexed.set(shown.size(), found != null && run.isIndexed(key, found));
                 if (found != null && !found.isCold() && found.isHead()) {
-                    run.passTimeOfFields(found.value());
+                    dueMicros = Math.min(dueMicros, run.passTimeOfFields(found.value()));
+                }
+                if (found != null && !found.isCold() && found.deadlineMicros() > run.nowMicros()) {
+                    dueMicros = Math.min(dueMicros, found.deadlineMicros());
                 }
                 shown.add(found);
             }
             view.hold(bytes);
             if (!lock.attempt.isRead()) {
                 ranges.forEach(run::replaces);
-            } else if (!ranges.isEmpty() || keys.isEmpty()) { // See LockSet.refreshTimes.
-                run.passTimeOfFields(null);
             }
             return new ShardReply.Locked(
                     lock.id,
@@ -120,7 +125,8 @@ final class LockedRead implements Operation, Role {
                     shown,
                     indexed,
                     run.nowMicros(),
-                    leader.steps.state().lostEnd());
+                    leader.steps.state().lostEnd(),
+                    dueMicros);
         };
         LockedRead read = new LockedRead(leader, lock, lock.holder.tenant(), reading, caller);
         lock.showing = read.pending.progress();
@@ -251,8 +257,9 @@ final class LockedRead implements Operation, Role {
                         steps.state().revision(),
                         locked.keys(),
                         locked.indexed(),
-                        locked.timeMicros(),
-                        locked.lostEnd())
+                        Math.max(locked.timeMicros(), loggedMicros),
+                        locked.lostEnd(),
+                        locked.dueMicros())
                 : Objects.requireNonNull(reply);
     }
 
@@ -273,11 +280,25 @@ final class LockedRead implements Operation, Role {
 
     @Override
     public boolean takeTurn() {
-        isLost = lock != null && lock.state != HeldLock.State.HELD;
+        // A repetition would judge by the same time.
+        boolean hasExpired = judgedMicros() != 0 && pending.hasLostToExpiry();
+        if (hasExpired) {
+            leader.lostToExpiry();
+        }
+        return goesOn(!hasExpired && (lock == null || lock.state == HeldLock.State.HELD));
+    }
+
+    private boolean goesOn(boolean isValid) {
+        isLost = !isValid;
         if (isLost) {
             steps.refuse(pending, new StoreException(StoreException.Kind.OVERLOADED, "the lock has ended"));
         }
-        return !isLost;
+        return isValid;
+    }
+
+    @Override
+    public long judgedMicros() {
+        return lock == null ? 0 : lock.timeMicros;
     }
 
     @Override
@@ -301,14 +322,19 @@ final class LockedRead implements Operation, Role {
     /** A repeated message may be read until its lock is prepared. It must let no key expire after that. */
     @Override
     public boolean ran(Run run) {
-        if (!takeTurn() || !steps.logExpiries(run)) {
+        boolean hasTimeOfLock = judgedMicros() == 0 || judgedMicros() == run.nowMicros();
+        if (!takeTurn() || !goesOn(hasTimeOfLock) || !steps.logExpiries(run)) {
             return false;
         }
+        loggedMicros = leader.loggedMicros();
         if (lock != null) {
+            lock.timeMicros = run.nowMicros();
             lock.earliestLiveMicros = Math.min(lock.earliestLiveMicros, run.earliestLiveMicros());
             if ((pinsTime && lock.earliestLiveMicros != Long.MAX_VALUE)
-                    || (run.meetsFields() && !lock.attempt.isRead() && leader.losesToFields())) {
-                leader.pinTime(lock, run);
+                    || ((run.meetsFields() || !lock.ranges.isEmpty())
+                            && !lock.attempt.isRead()
+                            && leader.losesToExpiry())) {
+                steps.pinTime(lock.holder);
             }
         }
         return true;

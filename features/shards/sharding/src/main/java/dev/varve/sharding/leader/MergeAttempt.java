@@ -207,8 +207,8 @@ final class MergeAttempt implements Role, LockSet.Owner {
         }
         state = State.DECIDING;
         // No expiry time of this shard exceeds its clock. So the clock is the later of both times, or later still.
-        SystemRows rows = frames ->
-                addDecision(expiryMicros == 0 ? frames : new ExpiryTime(nowMicros).addTo(frames), source.lost());
+        ExpiryTime time = expiryMicros == 0 ? null : steps.presentTime();
+        SystemRows rows = frames -> addDecision(time == null ? frames : time.addTo(frames), source.lost());
         steps.dropSlowRuns();
         steps.proposer().exceed(locks.revision());
         steps.propose(command, rows);

@@ -56,7 +56,7 @@ final class Participant {
     /** A caller that has waited so long for a lock gets a reply, and asks again. So no call takes long. */
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** For so long after a field has expired under a lock, the locks of hashes with deadlines pin the time. */
+    /** For so long after an expiry under a lock, the locks of ranges and hashes with deadlines pin the time. */
     private static final long PINNING_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final ShardReply DONE = new ShardReply.Done(0);
@@ -79,8 +79,8 @@ final class Participant {
 
     private long lastNumber;
 
-    /** When an attempt last failed because a field had expired; null if none has. */
-    private @Nullable Long lostToFieldsNanos;
+    /** When an attempt last failed because a key or field had expired; null if none has. */
+    private @Nullable Long lostToExpiryNanos;
 
     Participant(ShardLeader leader) {
         this.leader = leader;
@@ -171,10 +171,17 @@ final class Participant {
 
     void extend(ShardRequest.Extend request, Consumer<ShardReply> caller) {
         withLock(request.attempt(), request.lock(), caller, lock -> {
-            if (isOwn(request.keys(), List.of())) {
+            if (!isOwn(request.keys(), List.of())) {
+                reply(caller, new ShardReply.Moved(leader.descriptor()));
+            } else if (request.micros() == 0) {
                 show(lock, request.keys(), List.of(), true, caller);
             } else {
-                reply(caller, new ShardReply.Moved(leader.descriptor()));
+                if (request.micros() > lock.timeMicros) {
+                    steps.state().advanceClock(request.micros());
+                    lock.timeMicros = request.micros();
+                    lock.earliestLiveMicros = Long.MAX_VALUE; // The keys are shown again.
+                }
+                show(lock, request.keys(), lock.ranges, false, caller);
             }
         });
     }
@@ -214,12 +221,12 @@ final class Participant {
     /** Passes a lock to an action if it is valid. Otherwise it replies that the lock is lost. */
     void withLock(AttemptId attempt, LockId id, Consumer<ShardReply> caller, Consumer<HeldLock> action) {
         HeldLock lock = locks.get(attempt);
-        if (lock != null
-                && lock.id.equals(id)
-                && lock.state == State.HELD
-                && leader.hasNotExpired(lock.earliestLiveMicros)) {
+        if (lock == null || !lock.id.equals(id) || lock.state != State.HELD) {
+            reply(caller, new ShardReply.Lost());
+        } else if (leader.hasNotExpired(lock.earliestLiveMicros)) {
             action.accept(lock);
         } else {
+            lostToExpiry();
             reply(caller, new ShardReply.Lost());
         }
     }
@@ -230,14 +237,19 @@ final class Participant {
         if (leader.hasNotExpired(liveMicros)) {
             withLock(attempt, id, caller, action);
         } else {
-            lostToFieldsNanos = steps.state().nanos();
+            lostToExpiry();
             reply(caller, new ShardReply.Lost());
         }
     }
 
-    /** Returns whether a field has lately expired under a lock. The fields of one hash may do so all the time. */
-    boolean losesToFields() {
-        return lostToFieldsNanos != null && steps.state().nanos() - lostToFieldsNanos < PINNING_NANOS;
+    /** Notes that a key or field has expired under a lock. */
+    void lostToExpiry() {
+        lostToExpiryNanos = steps.state().nanos();
+    }
+
+    /** Returns whether that has happened lately. In a range or a hash it may happen all the time. */
+    boolean losesToExpiry() {
+        return lostToExpiryNanos != null && steps.state().nanos() - lostToExpiryNanos < PINNING_NANOS;
     }
 
     void renew(ShardRequest.Renew request, Consumer<ShardReply> caller) {

@@ -573,9 +573,9 @@ public final class ShardLeader implements ShardHooks {
         return message;
     }
 
-    /** Lets a lock pin the expiry time after one of its runs, so that its further reads judge deadlines alike. */
-    void pinTime(HeldLock lock, Run run) {
-        steps.pinTime(lock.holder, Math.max(loggedMicros, run.nowMicros()));
+    /** Returns the latest {@link ExpiryTime} that this node has proposed. */
+    long loggedMicros() {
+        return loggedMicros;
     }
 
     /** Returns whether the state that a kept run has read in this shard still holds. */
@@ -583,9 +583,14 @@ public final class ShardLeader implements ShardHooks {
         return !steps.isOutdated(run, loggedMicros);
     }
 
-    /** See {@link Participant#losesToFields}. */
-    boolean losesToFields() {
-        return participant.losesToFields();
+    /** See {@link Participant#losesToExpiry}. */
+    boolean losesToExpiry() {
+        return participant.losesToExpiry();
+    }
+
+    /** See {@link Participant#lostToExpiry}. */
+    void lostToExpiry() {
+        participant.lostToExpiry();
     }
 
     /** Returns whether the log has let no deadline pass from this one on. */

@@ -45,6 +45,8 @@ final class SpanningWrite implements Role {
         LOCKING,
         /** It holds all locks, and its runs may begin. */
         LOCKED,
+        /** The shards whose locks lag log the time of its next run. */
+        TIMING,
         /** Its run writes nothing, and it waits for the commit of what the run has read. */
         ANSWERED,
         /** The participants confirm their locks, or prepare. */
@@ -75,6 +77,9 @@ final class SpanningWrite implements Role {
     /** Why the last attempt has ended. */
     private @Nullable Setback setback;
 
+    /** Whether a run has mixed times. Later ones then hold back expiry in the home. */
+    private boolean hasMixedTimes;
+
     private boolean ended;
 
     SpanningWrite(ShardLeader leader, Coordinator coordinator, PendingCommand pending) {
@@ -99,6 +104,9 @@ final class SpanningWrite implements Role {
         final boolean reportsSteps;
 
         State state = State.LOCKING;
+
+        /** The time by which its last run judges the deadlines of all shards. */
+        long micros;
 
         /** Continues the locking when the command is first in its home again. */
         @Nullable
@@ -202,7 +210,7 @@ final class SpanningWrite implements Role {
         } else if (now.state == State.LOCKING) {
             pending.waitsFor(WaitObserver.Wait.LOCK);
             steps.later(Objects.requireNonNull(now.entered));
-        } else if (now.state == State.LOCKED) {
+        } else if (now.state == State.LOCKED || now.state == State.TIMING) {
             run(now);
         } else {
             confirm(now);
@@ -270,9 +278,45 @@ final class SpanningWrite implements Role {
             repeat(now.locks.setback());
         } else if (pending.runs() >= WriteSequencer.RUNS_MAX) {
             giveUp(WriteSequencer.RUNS_MAX);
-        } else {
+        } else if (now.state == State.TIMING || hasOneTime(now)) {
+            now.state = State.LOCKED;
             steps.startSlowRun(pending);
+        } else {
+            now.state = State.TIMING;
+            long micros = now.micros;
+            steps.later(() -> now.locks.passTime(micros, now.then(() -> steps.wake(pending))));
         }
+    }
+
+    /** Chooses the time of the next run, the latest of all shards. Returns false if a lock lags behind that. */
+    private boolean hasOneTime(Attempt now) {
+        if (hasMixedTimes || pending.hasLostToExpiry()) {
+            steps.pinTime(pending);
+        }
+        steps.state().advanceClock(now.locks.latestMicros());
+        now.micros = steps.state().clusterMicros();
+        return !now.locks.lags(now.micros);
+    }
+
+    @Override
+    public long judgedMicros() {
+        return attempt == null ? 0 : attempt.micros;
+    }
+
+    /**
+     * Returns whether a run may have found a key or field, and missed one that expired no earlier. That takes a key
+     * which was not named, and so was locked late. The next attempt names it.
+     */
+    private boolean mixesTimes(Attempt now, Run run) {
+        long foreignMicros = Math.max(now.micros, now.locks.latestMicros());
+        long latestMicros = Math.max(foreignMicros, leader.loggedMicros());
+        boolean mixes = hasLive(now, run, latestMicros) && (steps.nameKeys(run) || hasLive(now, run, foreignMicros));
+        hasMixedTimes |= mixes;
+        return mixes;
+    }
+
+    private static boolean hasLive(Attempt now, Run run, long micros) {
+        return run.earliestLiveMicros() <= micros || now.locks.lags(micros);
     }
 
     /** Returns the locks under which a run reads foreign keys. */
@@ -307,7 +351,7 @@ final class SpanningWrite implements Role {
     @Override
     public boolean ran(Run run) {
         Attempt now = Objects.requireNonNull(attempt);
-        if (now.locks.setback() != null) {
+        if (now.locks.setback() != null || mixesTimes(now, run)) {
             repeat(now.locks.setback());
             return false;
         }
@@ -441,6 +485,7 @@ final class SpanningWrite implements Role {
         Attempt now = attempt;
         if (now != null) {
             coordinator.aborted(now.id);
+            steps.unpinTime(pending);
             steps.later(now.locks::close);
             forget(now);
         }

@@ -1,7 +1,6 @@
 package dev.varve.sharding.protocol;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.sequencer.collections.Head;
 import dev.varve.sequencer.shards.AttemptId;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sequencer.shards.Slice;
@@ -12,7 +11,6 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -118,13 +116,10 @@ public final class LockSet implements AutoCloseable {
             this.key = key;
         }
 
-        /** Returns whether the key may hold a hash whose fields have deadlines. */
-        boolean mayHaveFields() {
+        /** Returns whether the key, or a field of it, may have a deadline. */
+        boolean mayExpire() {
             Stored known = stored;
-            return known != null
-                    && !known.isCold()
-                    && known.isHead()
-                    && (known.value() == null || Head.decode(known.value()).fieldsDueMicros() != 0);
+            return known != null && !known.isCold() && (known.isHead() || known.deadlineMicros() != 0);
         }
 
         /** Returns the length of a short value that is not at hand, or -1. */
@@ -167,6 +162,12 @@ public final class LockSet implements AutoCloseable {
         Part(int shard, byte[] position) {
             this.shard = shard;
             this.position = position;
+        }
+
+        /** Returns whether the lock may show a key or field that has expired by a time. */
+        boolean lags(long micros) {
+            Locked lock = locked;
+            return lock != null && lock.timeMicros() < micros && lock.dueMicros() <= micros;
         }
 
         Locked held() {
@@ -213,6 +214,10 @@ public final class LockSet implements AutoCloseable {
 
     @GuardedBy("this")
     private long revision;
+
+    /** See {@link #latestMicros}. */
+    @GuardedBy("this")
+    private long latestMicros;
 
     @GuardedBy("this")
     private boolean prepares;
@@ -409,15 +414,9 @@ public final class LockSet implements AutoCloseable {
         synchronized (this) {
             if (!isClosed()) {
                 // The keys that were shown earlier are judged only up to the earlier time.
-                long micros = Objects.requireNonNullElse(part.locked, locked).timeMicros();
-                part.locked = new Locked(
-                        locked.lock(),
-                        locked.descriptor(),
-                        locked.revision(),
-                        List.of(),
-                        new BitSet(0),
-                        micros,
-                        locked.lostEnd());
+                Locked first = Objects.requireNonNullElse(part.locked, locked);
+                latestMicros = Math.max(latestMicros, first.timeMicros());
+                part.locked = locked.summary(first.timeMicros(), Math.min(first.dueMicros(), locked.dueMicros()));
                 for (int i = 0; i < keys.size(); i++) {
                     Stored found = locked.keys().get(i);
                     keys.get(i).stored = found == null ? null : kept(found);
@@ -523,8 +522,7 @@ public final class LockSet implements AutoCloseable {
         if (first == null || first.index < 0 || first.missingBytes() < 0) {
             return List.of();
         }
-        part.ahead.forEach(each -> each.stored = RemoteKeys.withoutValue(Objects.requireNonNull(each.stored)));
-        part.ahead = new ArrayList<>();
+        dropAhead(part);
         boolean follows = first.index >= part.aheadEnd && first.index <= part.aheadEnd + AHEAD_KEYS_MAX;
         part.aheadKeys = Math.clamp(follows ? 2L * part.aheadKeys : 0, AHEAD_KEYS_MIN, AHEAD_KEYS_MAX);
         int end = Math.min(part.shown.size(), first.index + part.aheadKeys);
@@ -537,6 +535,11 @@ public final class LockSet implements AutoCloseable {
             }
         }
         return part.ahead;
+    }
+
+    private synchronized void dropAhead(Part part) {
+        part.ahead.forEach(each -> each.stored = RemoteKeys.withoutValue(Objects.requireNonNull(each.stored)));
+        part.ahead = new ArrayList<>();
     }
 
     /** Tries to lock a further key, and waits for the reply. If that fails, there is a setback. */
@@ -573,6 +576,11 @@ public final class LockSet implements AutoCloseable {
         ShardReply reply = ask(part.shard, request);
         if (!isLocked(part, List.of(added), reply)) {
             note(part.shard, reply);
+        } else if (reply instanceof Locked locked && part.ranges.stream().noneMatch(range -> range.contains(key))) {
+            Stored found = locked.keys().getFirst();
+            if (found == null || found.isHead()) { // Until now, expiry could delete the key or its fields.
+                noteTime(locked.timeMicros());
+            }
         }
     }
 
@@ -593,27 +601,54 @@ public final class LockSet implements AutoCloseable {
         return locked == null ? 0 : locked.timeMicros();
     }
 
+    /** Returns the latest time up to which a shard may have let locked keys or fields expire. */
+    public synchronized long latestMicros() {
+        return latestMicros;
+    }
+
+    private synchronized void noteTime(long micros) {
+        latestMicros = Math.max(latestMicros, micros);
+    }
+
+    /** Returns whether a lock may show a key or field that has expired by a time. */
+    public boolean lags(long micros) {
+        return parts.stream().anyMatch(part -> part.lags(micros));
+    }
+
     /**
-     * Renews the {@link Locked#timeMicros} of the shards that may have locked fields with deadlines. A read calls this
-     * when it holds all its locks, since a later lock may show a write that has followed the expiry of such a field.
+     * Lets all locks judge deadlines by one time, which is at least the {@link #latestMicros}. Only a shard that
+     * {@link #lags} gets a message. It logs the time, and shows its keys again.
      */
-    public void refreshTimes(Consumer<@Nullable Setback> done) {
+    public void passTime(long micros, Consumer<@Nullable Setback> done) {
+        Map<Part, List<Shown>> lagging = new LinkedHashMap<>();
+        parts.stream().filter(part -> part.lags(micros)).forEach(part -> lagging.put(part, mayExpire(part)));
+        Function<Part, List<Shown>> keysOf = part -> Objects.requireNonNull(lagging.get(part));
         callAll(
-                parts.stream()
-                        .filter(part -> parts.size() > 1 && mayHaveFields(part))
-                        .toList(),
-                part -> new ShardRequest.Extend(attempt, part.held().lock(), List.of()),
-                (part, reply) -> {
-                    if (reply instanceof Locked locked) {
-                        part.locked = locked;
-                    }
-                    return reply instanceof Locked;
-                },
+                List.copyOf(lagging.keySet()),
+                part -> new ShardRequest.Extend(
+                        attempt,
+                        part.held().lock(),
+                        keysOf.apply(part).stream().map(each -> each.key).toList(),
+                        micros),
+                (part, reply) -> isShownAt(micros, part, keysOf.apply(part), reply),
                 done);
     }
 
-    private synchronized boolean mayHaveFields(Part part) {
-        return !part.ranges.isEmpty() || part.shown.stream().anyMatch(Shown::mayHaveFields);
+    private synchronized List<Shown> mayExpire(Part part) {
+        Descriptor shard = part.held().descriptor();
+        return shown.values().stream()
+                .filter(each -> each.mayExpire() && shard.has(each.key))
+                .toList();
+    }
+
+    private boolean isShownAt(long micros, Part part, List<Shown> keys, ShardReply reply) {
+        if (reply instanceof Locked locked) {
+            synchronized (this) {
+                dropAhead(part);
+                part.locked = locked.summary(micros, locked.dueMicros());
+            }
+        }
+        return isLocked(part, keys, reply);
     }
 
     /** Returns the lock in the shard of a key that is locked. */

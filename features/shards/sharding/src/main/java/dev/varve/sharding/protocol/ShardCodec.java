@@ -72,8 +72,12 @@ public final class ShardCodec {
                     out.i32(lock.throttleMillis());
                 }
             }
-            case ShardRequest.Extend extend ->
+            case ShardRequest.Extend extend -> {
                 lock(attempt(out.u8(EXTEND), extend.attempt()), extend.lock()).list(extend.keys(), out::longBytes);
+                if (extend.micros() != 0) {
+                    out.i64(extend.micros());
+                }
+            }
             case ShardRequest.Get get ->
                 lock(attempt(out.u8(GET), get.attempt()), get.lock())
                         .flag(get.isRow())
@@ -158,7 +162,7 @@ public final class ShardCodec {
             case LOCK ->
                 new ShardRequest.Lock(
                         attempt(in), tenant(in), in.list(in::longBytes), in.list(in::range), in.flag(), in.i32Or(0));
-            case EXTEND -> new ShardRequest.Extend(attempt(in), lock(in), in.list(in::longBytes));
+            case EXTEND -> new ShardRequest.Extend(attempt(in), lock(in), in.list(in::longBytes), in.i64Or(0));
             case GET -> new ShardRequest.Get(attempt(in), lock(in), in.flag(), in.longBytes(), in.i32());
             case WALK ->
                 new ShardRequest.Walk(attempt(in), lock(in), in.longBytes(), in.longBytes(), in.flag(), count(in));
@@ -234,7 +238,9 @@ public final class ShardCodec {
                     stored(out, key);
                 }
                 out.longBytes(locked.indexed().toByteArray());
-                if (locked.lostEnd() != 0) {
+                if (locked.dueMicros() != Long.MAX_VALUE) {
+                    out.i64(locked.timeMicros()).i64(locked.lostEnd()).i64(locked.dueMicros());
+                } else if (locked.lostEnd() != 0) {
                     out.i64(locked.timeMicros()).i64(locked.lostEnd());
                 } else if (locked.timeMicros() != 0) {
                     out.i64(locked.timeMicros());
@@ -278,7 +284,8 @@ public final class ShardCodec {
                         lockedKeys(in, request),
                         BitSet.valueOf(in.longBytes()),
                         in.i64Or(0),
-                        in.i64Or(0));
+                        in.i64Or(0),
+                        in.i64Or(Long.MAX_VALUE));
             case WAITING -> new ShardReply.Waiting(in.i32());
             case ENTRIES -> new ShardReply.Entries(in.list(() -> item(in)), in.flag());
             case DONE -> new ShardReply.Done(CommandCodec.revision(in));

@@ -25,9 +25,10 @@ public sealed interface ShardReply {
      * @param keys one for each key of the request: null if it is absent or has expired, and {@link Stored#COLD} if it
      *     cannot be read. Short values are included
      * @param indexed the positions of the keys whose deadlines are indexed
-     * @param timeMicros the time of the shard. The fields of the locked hashes have expired up to that time. 0 from a
+     * @param timeMicros the time by which the lock judges deadlines, or the logged time if that is later. 0 from a
      *     leader of version 0.6.0
      * @param lostEnd the shard may have lost writes below this revision, by a recovery; or 0
+     * @param dueMicros no key or field that the lock shows expires before this time
      */
     record Locked(
             LockId lock,
@@ -36,11 +37,17 @@ public sealed interface ShardReply {
             List<@Nullable Stored> keys,
             BitSet indexed,
             long timeMicros,
-            long lostEnd)
+            long lostEnd,
+            long dueMicros)
             implements ShardReply {
 
+        /** Returns this lock without its keys, and with other times. */
+        Locked summary(long micros, long due) {
+            return new Locked(lock, descriptor, revision, List.of(), new BitSet(0), micros, lostEnd, due);
+        }
+
         public Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys, BitSet indexed) {
-            this(lock, descriptor, revision, keys, indexed, 0, 0);
+            this(lock, descriptor, revision, keys, indexed, 0, 0, Long.MAX_VALUE);
         }
 
         public Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys) {

@@ -54,8 +54,16 @@ public sealed interface ShardRequest {
     /**
      * Tries to add keys to a lock, which may have them already. The reply is {@code Locked}, {@code Busy} or
      * {@code Moved}. It also has short values that are not in memory, so the message serves to read ahead.
+     *
+     * @param micros a later time by which the lock judges deadlines from now on, or 0. With such a time, the keys are
+     *     all that may have deadlines
      */
-    record Extend(AttemptId attempt, LockId lock, List<byte[]> keys) implements ShardRequest {}
+    record Extend(AttemptId attempt, LockId lock, List<byte[]> keys, long micros) implements ShardRequest {
+
+        public Extend(AttemptId attempt, LockId lock, List<byte[]> keys) {
+            this(attempt, lock, keys, 0);
+        }
+    }
 
     /**
      * Reads a locked key, or a row of one. The reply is {@code Entries} with at most one item.

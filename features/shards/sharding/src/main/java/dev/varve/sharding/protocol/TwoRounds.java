@@ -42,8 +42,19 @@ public final class TwoRounds {
      *
      * @param valueBytes the size of the wanted values
      * @param keys one for each wanted key, and null if it is absent. Empty if the values are larger than was allowed
+     * @param timeMicros no absent key has expired after this time. 0 from a replica of version 0.6.0
      */
-    public record Shown(Mark mark, long valueBytes, List<@Nullable Stored> keys) {}
+    public record Shown(Mark mark, long valueBytes, List<@Nullable Stored> keys, long timeMicros) {
+
+        public Shown(Mark mark, long valueBytes, List<@Nullable Stored> keys) {
+            this(mark, valueBytes, keys, 0);
+        }
+
+        /** Returns this answer with the time of its replica. */
+        public Shown at(long micros) {
+            return new Shown(mark, valueBytes, keys, micros);
+        }
+    }
 
     /** Carries the questions to replicas. The keys of a question lie in one shard. A failed future ends the read. */
     public interface Replicas {
@@ -117,7 +128,7 @@ public final class TwoRounds {
     }
 
     private CompletableFuture<Boolean> roundTwo(List<Part> parts, List<Optional<Shown>> shown) {
-        if (shown.stream().anyMatch(Optional::isEmpty)) {
+        if (shown.stream().anyMatch(Optional::isEmpty) || mixesTimes(shown)) {
             return CompletableFuture.completedFuture(false);
         }
         List<CompletableFuture<Boolean>> answers = IntStream.range(0, parts.size())
@@ -126,6 +137,17 @@ public final class TwoRounds {
                         shown.get(i).orElseThrow().mark))
                 .toList();
         return all(answers).thenApply(unchanged -> !unchanged.contains(false));
+    }
+
+    /** Returns whether one replica has shown a key that has expired by the time of another one. */
+    private static boolean mixesTimes(List<Optional<Shown>> shown) {
+        long latestMicros = 0;
+        long earliestMicros = Long.MAX_VALUE;
+        for (Optional<Shown> each : shown) {
+            latestMicros = Math.max(latestMicros, each.orElseThrow().timeMicros);
+            earliestMicros = Math.min(earliestMicros, each.orElseThrow().mark.earliestMicros);
+        }
+        return earliestMicros <= latestMicros;
     }
 
     private List<@Nullable Stored> join(List<Part> parts, List<Optional<Shown>> shown) {

@@ -301,6 +301,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
     }
 
     @Override
+    public void advanceClock(long micros) {
+        group.clockSkewMicros += Math.max(0, micros - clusterMicros());
+    }
+
+    @Override
     public long wallMicros() {
         return clusterMicros();
     }

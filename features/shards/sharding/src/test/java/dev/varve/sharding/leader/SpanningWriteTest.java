@@ -740,8 +740,8 @@ class SpanningWriteTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"1,true", "3,false"})
-    void aFieldExpiresByTheLogOfItsOwnShard(int fastShard, boolean isPresent) {
+    @CsvSource({"1,false", "2,true", "3,false"})
+    void aFieldExpiresByTheLatestShardOfItsCommandAndItsOwnShardLogsThat(int fastShard, boolean isPresent) {
         long deadlineMicros = plantField("q");
         cluster.group(fastShard).clockSkewMicros += 5_000_000;
         List<Boolean> found = new ArrayList<>();
@@ -804,24 +804,23 @@ class SpanningWriteTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aReadJudgesFieldsByATimeAtWhichItHeldAllItsLocks(boolean namesKeys) {
+    void onlyAShardWithAnEarlierDeadlineIsToldTheTimeOfARead(boolean namesKeys) {
         long deadlineMicros = plantField("b");
         leader(1).sequencer.expiry().close(); // So it knows of deadlines, but its thread never runs.
         leader(1).sequencer.expiry().start();
         LockSet locks =
                 namesKeys ? lock(List.of(bytes("b"), bytes("q")), List.of()) : lock(List.of(), List.of(KeyRange.all()));
         assertThat(locks.lockedMicros(bytes("b"))).isLessThan(deadlineMicros);
-        cluster.group(1).clockSkewMicros += 5_000_000;
         List<Integer> asked = new ArrayList<>();
         cluster.dropped = (shard, request) -> request instanceof ShardRequest.Extend && !asked.add(shard);
         CompletableFuture<Boolean> refreshed = new CompletableFuture<>();
 
-        locks.refreshTimes(setback -> refreshed.complete(setback == null));
+        locks.passTime(deadlineMicros + 1, setback -> refreshed.complete(setback == null));
 
         assertThat(cluster.catalogue.await(refreshed)).isTrue();
         assertThat(locks.lockedMicros(bytes("b"))).isGreaterThan(deadlineMicros);
         assertThat(loggedMicros(1)).isGreaterThan(deadlineMicros);
-        assertThat(asked).hasSize(namesKeys ? 1 : 3);
+        assertThat(asked).containsExactly(1);
         locks.close();
     }
 

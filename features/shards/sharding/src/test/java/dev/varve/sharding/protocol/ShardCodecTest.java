@@ -145,7 +145,8 @@ class ShardCodecTest {
         ShardRequest confirm = new ShardRequest.Confirm(ATTEMPT, LOCK, 7);
         ShardRequest lock = new ShardRequest.Lock(ATTEMPT, Tenant.ANONYMOUS, List.of(), List.of(), false);
         Descriptor shard = new Descriptor(5, 1, KeyRange.all(), 4, List.of());
-        byte[] locked = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7, 0))
+        byte[] locked = ShardCodec.write(
+                        new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7, 0, Long.MAX_VALUE))
                 .bytes();
 
         assertThat(HexFormat.of().formatHex(ShardCodec.encode(live)))
@@ -161,11 +162,19 @@ class ShardCodecTest {
         assertThat(ShardCodec.decodeReply(Arrays.copyOf(locked, locked.length - Long.BYTES), lock))
                 .hasFieldOrPropertyWithValue("timeMicros", 0L);
 
-        byte[] recovered = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7, 2))
+        byte[] recovered = ShardCodec.write(
+                        new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7, 2, Long.MAX_VALUE))
                 .bytes();
         assertThat(HexFormat.of().formatHex(recovered))
                 .isEqualTo(HexFormat.of().formatHex(locked) + "0200000000000000");
         assertThat(ShardCodec.decodeReply(recovered, lock)).hasFieldOrPropertyWithValue("lostEnd", 2L);
+
+        byte[] due = ShardCodec.write(new ShardReply.Locked(LOCK, shard, 3, List.of(), new BitSet(), 7, 2, 9))
+                .bytes();
+        assertThat(HexFormat.of().formatHex(due)).isEqualTo(HexFormat.of().formatHex(recovered) + "0900000000000000");
+        assertThat(ShardCodec.decodeReply(due, lock)).hasFieldOrPropertyWithValue("dueMicros", 9L);
+        ShardRequest later = new ShardRequest.Extend(ATTEMPT, LOCK, List.of(), 7);
+        assertThat(ShardCodec.decodeRequest(ShardCodec.encode(later))).isEqualTo(later);
     }
 
     @Test
