@@ -120,7 +120,7 @@ class SpanningUnchangedTest {
             }
             assertThat(cluster.violations).isEmpty();
         });
-        assertThat(passed).hasValueGreaterThan(50);
+        assertThat(passed).hasValueGreaterThan(Seeds.count(40) * 5);
     }
 
     private void transact(SimulatedShards.Node node, List<Made> made) {
