@@ -102,6 +102,26 @@ class DeletedStretchTest {
         return blocks(store.stats()) - before;
     }
 
+    @Test
+    void aRunThatAnOldSnapshotPassesBesideAnEmptyMemtableHidesNoLaterKey() {
+        List<Integer> run = numbers().subList(0, 200);
+        try (CheckedStore checked = CheckedStore.open(machine, StoreOptions.defaults())) {
+            Store store = checked.store();
+            write(store, run, (batch, i) -> batch.put(key(i), new byte[20]));
+            store.flush();
+            write(store, run, (batch, i) -> batch.delete(key(i)));
+            try (Snapshot old = store.snapshot()) {
+                write(store, List.of(100), (batch, i) -> batch.put(key(i), new byte[20]));
+                store.flush();
+                try (Cursor cursor = old.range(KeyRange.all(), Order.ASCENDING)) {
+                    assertThat(cursor.next()).isFalse();
+                }
+
+                blocksToFind(store, 100, Order.ASCENDING);
+            }
+        }
+    }
+
     @ParameterizedTest
     @EnumSource
     @Tag("proof")

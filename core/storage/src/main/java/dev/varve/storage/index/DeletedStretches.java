@@ -180,7 +180,7 @@ public final class DeletedStretches implements AutoCloseable {
             return null;
         }
         int visible = arrivalsUpTo(revision);
-        if (visible == 0) { // Later entries may lie in an earlier memtable.
+        if (visible == 0 && !memtable.hasEachChangeAfter(revision)) { // Later ones may lie in an earlier memtable.
             return null;
         }
         catchUp(visible, guard);

@@ -22,10 +22,10 @@ class RemovedMembersTest {
 
     private static final int MEMBERS = 8000;
 
-    /** One of this many members stays. The runs between them are too short for range tombstones. */
-    private static final int SPACING = 400;
+    /** One of this many members stays. Cursors do not remember such short runs, so only a merge helps. */
+    private static final int SPACING = 33;
 
-    private static final int KEPT = MEMBERS / SPACING;
+    private static final int KEPT = Math.ceilDiv(MEMBERS, SPACING);
     private static final int[] REMOVED =
             IntStream.range(0, MEMBERS).filter(i -> i % SPACING != 0).toArray();
 
@@ -82,7 +82,33 @@ class RemovedMembersTest {
 
         readUntilMerged(read);
 
-        assertThat(passedBy(read)).isLessThan(2 * KEPT);
+        assertThat(passedBy(read)).isLessThan(2L * KEPT);
+    }
+
+    /** The runs are too short for range tombstones, and the reads are too few for a merge. */
+    @ParameterizedTest
+    @CsvSource({
+        "SADD k, %d, SREM k, SMEMBERS k, false",
+        "SADD k, %d, SREM k, SMEMBERS k, true",
+        "HSET k, %d v, HDEL k, HGETALL k, true",
+        "ZADD k, 1 %d, ZREM k, ZREVRANGE k 0 -1, true"
+    })
+    void longRunsArePassedOnceWhetherOrNotTheMemtableIsEmpty(
+            String add, String element, String delete, String read, boolean flushes) {
+        int[] removed = IntStream.range(0, MEMBERS).filter(i -> i % 200 != 0).toArray();
+        redis.fill(add, MEMBERS, i -> element.formatted(MEMBERS * 10 + i));
+        redis.store.flush();
+        redis.fill(delete, removed.length, i -> Integer.toString(MEMBERS * 10 + removed[i]));
+        if (flushes) {
+            redis.store.flush();
+        }
+        String reply = redis.call(read);
+        assertThat(redis.call(read)).isEqualTo(reply);
+
+        assertThat(passedBy(read)).isLessThan(35L * (MEMBERS - removed.length));
+
+        redis.fill(add, 1, _ -> element.formatted(MEMBERS * 10 + 100));
+        assertThat(redis.call(read)).contains(Integer.toString(MEMBERS * 10 + 100));
     }
 
     @Test
@@ -95,9 +121,9 @@ class RemovedMembersTest {
         redis.store.flush();
         remove("XACK k g", i -> "1-" + i);
 
-        readUntilMerged("XPENDING k g - + 100");
+        readUntilMerged("XPENDING k g - + 1000");
 
-        assertThat(passedBy("XPENDING k g - + 100")).isLessThan(2 * KEPT);
+        assertThat(passedBy("XPENDING k g - + 1000")).isLessThan(2L * KEPT);
     }
 
     @Test
@@ -115,8 +141,8 @@ class RemovedMembersTest {
         }
         awaitMergeAfter(merges);
 
-        assertThat(passedBy(trim)).isLessThan(KEPT);
-        assertThat(passedBy(read)).isLessThan(2 * KEPT);
+        assertThat(passedBy(trim)).isLessThan(SPACING / 2);
+        assertThat(passedBy(read)).isLessThan(2L * KEPT);
     }
 
     @Test
@@ -130,6 +156,6 @@ class RemovedMembersTest {
 
         readUntilMerged("SMEMBERS k");
 
-        assertThat(passedBy("SMEMBERS k")).isLessThan(2 * KEPT);
+        assertThat(passedBy("SMEMBERS k")).isLessThan(2L * KEPT);
     }
 }
