@@ -275,10 +275,7 @@ public final class KeyRows implements Rows {
         if (count > 0) {
             outer().scan(from, to, descending, (rowKey, length, value) -> {
                 costs.spend(1, 0);
-                return visitor.visit(new Visited(generation().suffix(rowKey), length, () -> {
-                    costs.spend(0, length);
-                    return length == 0 ? NOTHING : value.get();
-                }));
+                return visitor.visit(new Scanned(rowKey, length, value));
             });
         }
     }
@@ -288,6 +285,40 @@ public final class KeyRows implements Rows {
         @Override
         public byte[] value() {
             return reader.get();
+        }
+    }
+
+    /** A row outside the head. A search by value never needs its suffix. */
+    private final class Scanned implements Row {
+
+        private final byte[] rowKey;
+        private final int length;
+        private final Supplier<byte[]> reader;
+        private byte @Nullable [] suffix;
+
+        Scanned(byte[] rowKey, int length, Supplier<byte[]> reader) {
+            this.rowKey = rowKey;
+            this.length = length;
+            this.reader = reader;
+        }
+
+        @Override
+        public byte[] suffix() {
+            if (suffix == null) {
+                suffix = generation().suffix(rowKey);
+            }
+            return suffix;
+        }
+
+        @Override
+        public int length() {
+            return length;
+        }
+
+        @Override
+        public byte[] value() {
+            costs.spend(0, length);
+            return length == 0 ? NOTHING : reader.get();
         }
     }
 

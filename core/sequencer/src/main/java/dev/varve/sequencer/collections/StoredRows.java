@@ -1,6 +1,9 @@
 package dev.varve.sequencer.collections;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.sequencer.operations.KeyView.KeyVisitor;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
@@ -18,6 +21,11 @@ import org.jspecify.annotations.Nullable;
  *     last. Any other scan needs a thread
  */
 public record StoredRows(StoredKeys keys, ReadCosts costs, boolean scansInMemory) implements RowSource {
+
+    /** A scan reads values ahead once it has looked up so many short ones, if these are most of its rows. */
+    private static final int LOOKUPS_MAX = 64;
+
+    private static final int SHORT_BYTES_MAX = 32 << 10;
 
     /** Creates rows whose scans need a thread. */
     public StoredRows(StoredKeys keys, ReadCosts costs) {
@@ -54,15 +62,66 @@ public record StoredRows(StoredKeys keys, ReadCosts costs, boolean scansInMemory
             return scanInMemory(from, to, order, visitor);
         }
         costs.needThread();
-        try (StoredCursor cursor = keys.rows(from, to, order, false)) {
-            Supplier<byte[]> value = () -> value(cursor);
-            while (next(cursor, costs)) {
-                if (!visitor.visit(cursor.key(), cursor.valueLength(), value)) {
-                    return false;
+        KeyRange rest = new KeyRange(from, to);
+        for (boolean readsAhead = false; !rest.isEmpty(); readsAhead = !readsAhead) {
+            try (StoredCursor cursor =
+                    keys.rows(requireNonNull(rest.start()), requireNonNull(rest.end()), order, readsAhead)) {
+                Values values = new Values(cursor);
+                byte[] last = null;
+                while (readsAhead ? !hasLongValueAhead(cursor) : !values.areWorthReadingAhead()) {
+                    if (!next(cursor, costs)) {
+                        return true;
+                    }
+                    last = cursor.key();
+                    values.rows++;
+                    if (!visitor.visit(last, cursor.valueLength(), values)) {
+                        return false;
+                    }
+                }
+                if (last != null) {
+                    rest = descending ? rest.before(last) : rest.after(last);
                 }
             }
-            return true;
         }
+        return true;
+    }
+
+    /** Supplies the value of a cursor's row, and counts those that take a lookup each. */
+    private final class Values implements Supplier<byte[]> {
+
+        private final StoredCursor cursor;
+        private long lookups;
+        long rows;
+
+        Values(StoredCursor cursor) {
+            this.cursor = cursor;
+        }
+
+        @Override
+        public byte[] get() {
+            if (cursor.valueLength() > SHORT_BYTES_MAX) {
+                return value(cursor);
+            } else if (cursor.hasValue()) {
+                return cursor.value();
+            }
+            lookups++;
+            return value(cursor);
+        }
+
+        boolean areWorthReadingAhead() {
+            return lookups >= LOOKUPS_MAX && 2 * lookups >= rows;
+        }
+    }
+
+    /** Such a value must be charged before it is read, and the visitor may not want it. */
+    private boolean hasLongValueAhead(StoredCursor cursor) {
+        if (cursor.hasBuffered()) {
+            return false;
+        }
+        costs.beforeDisk();
+        int length = cursor.longValueAhead();
+        costs.afterDisk();
+        return length > 0;
     }
 
     private boolean scanInMemory(byte[] from, byte[] to, Order order, Visitor visitor) {

@@ -8,13 +8,20 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A list: one row for each element, sorted by position. The head has the first and the last position, which are never
  * holes. So a push reads nothing, a pop reads one row, and neither passes the tombstones of earlier pops.
  *
- * <p>Removing an element in the middle leaves a hole. Without holes, an index is a position. With holes, the rows
- * are counted from the nearer end.
+ * <p>Pushes leave a <em>step</em> between positions, so that an insert finds room. The distances of all positions are
+ * multiples of the step. A multiple without a row is a <em>hole</em>: removing an element in the middle leaves one, and
+ * an insert leaves many, since it makes the step smaller. Without holes, an index yields a position. With holes, the
+ * rows are counted from the nearer end.
+ *
+ * <p>An insert without room moves elements as in Dietz, Sleator: "Two algorithms for maintaining order in a list", STOC
+ * 1987, section 2.
  */
 public final class ElementList {
 
@@ -23,8 +30,28 @@ public final class ElementList {
     /** So many elements are read one by one, which needs no cursor. */
     private static final int POINT_READS_MAX = 16;
 
-    /** A removal collects so many matches at a time. */
+    /** A removal or a move collects so many positions at a time. */
     private static final int BATCH_ROWS = 1024;
+
+    /** The step of a new list. It leaves 2^51 positions in each direction. */
+    private static final long NEW_STEP = 1 << 12;
+
+    private static final int ENDS_BYTES = 2 * Long.BYTES;
+
+    /**
+     * A way to make room beside an anchor: the new element and some neighbours get equal distances.
+     *
+     * @param towards the side of the anchor
+     * @param moved the number of these neighbours
+     * @param farthest the position of the last one
+     */
+    private record Spread(long anchor, End towards, long moved, long farthest, long distance) {
+
+        /** Returns the new position of the n-th neighbour. The new element is number 0. */
+        long position(long neighbour) {
+            return Math.subtractExact(anchor, towards.inwards() * Math.multiplyExact(neighbour + 1, distance));
+        }
+    }
 
     private final Rows rows;
 
@@ -38,9 +65,10 @@ public final class ElementList {
 
     public void push(End end, byte[] element) {
         if (size() == 0) {
-            setEnds(0, 0);
+            setFields(0, 0, NEW_STEP);
         } else {
-            setEnd(end, position(end) - end.inwards());
+            long step = size() == 1 ? NEW_STEP : step();
+            setEnd(end, Math.subtractExact(position(end), end.inwards() * step), step);
         }
         rows.add(suffix(position(end)), element);
     }
@@ -77,7 +105,7 @@ public final class ElementList {
             return;
         }
         for (long i = 0; i < count; i++) {
-            if (!visitor.visit(rowAt(start + i * from.inwards()))) {
+            if (!visitor.visit(rowAt(start + i * from.inwards() * step()))) {
                 return;
             }
         }
@@ -91,18 +119,18 @@ public final class ElementList {
         long last = positionAt(End.FIRST, lastIndex);
         if (first != oldFirst || last != oldLast) {
             delete(oldFirst, first);
-            delete(last + 1, oldLast + 1);
-            setEnds(first, last);
+            delete(last + step(), oldLast + step());
+            setFields(first, last, step());
         }
     }
 
     /** Deletes the elements from one position (inclusive) to another (exclusive). */
     private void delete(long from, long to) {
-        if (to - from > POINT_READS_MAX) {
+        if ((to - from) / step() > POINT_READS_MAX) {
             rows.deleteRange(suffix(from), suffix(to));
             return;
         }
-        for (long position = from; position < to; position++) {
+        for (long position = from; position < to; position += step()) {
             rows.delete(suffix(position));
         }
     }
@@ -113,7 +141,7 @@ public final class ElementList {
         long start = position(from);
         while (removed < countMax && size() > 0) {
             int wanted = (int) Math.min(BATCH_ROWS, countMax - removed);
-            List<Long> matches = find(from, start, element, wanted);
+            List<Long> matches = find(from, start, wanted, row -> holds(row, element));
             matches.forEach(position -> rows.remove(suffix(position), element.length));
             removed += matches.size();
             for (End end : End.values()) {
@@ -130,41 +158,82 @@ public final class ElementList {
     }
 
     /**
-     * Inserts an element beside the first one that equals a pivot, and returns whether there is such a pivot. The
-     * elements up to the nearest hole or end move by one position.
+     * Inserts an element beside the first one that equals a pivot, and returns whether there is such a pivot.
      *
      * @param side of the pivot
      */
     public boolean insert(byte[] pivot, End side, byte[] element) {
-        List<Long> found = find(End.FIRST, position(End.FIRST), pivot, 1);
+        List<Long> found = find(End.FIRST, position(End.FIRST), 1, row -> holds(row, pivot));
         if (found.isEmpty()) {
             return false;
+        } else if (found.getFirst() == position(side)) {
+            push(side, element);
+            return true;
         }
-        long right = side == End.FIRST ? found.getFirst() : found.getFirst() + 1;
-        long free = nearestFree(right);
-        End towards = free < right ? End.FIRST : End.LAST;
-        long target = towards == End.FIRST ? right - 1 : right;
-        for (long position = free; position != target; position += towards.inwards()) {
-            rows.put(suffix(position), rowAt(position + towards.inwards()).value());
-        }
-        rows.put(suffix(target), element);
-        setEnds(Math.min(free, position(End.FIRST)), Math.max(free, position(End.LAST)));
+        Spread spread = shorterSpread(found.getFirst(), side);
+        End end = spread.towards;
+        move(spread);
+        rows.add(suffix(spread.position(0)), element);
+        setEnd(
+                end,
+                spread.farthest == position(end) ? spread.position(spread.moved) : position(end),
+                Math.min(step(), Long.lowestOneBit(spread.distance)));
         return true;
     }
 
-    /** Returns the free position that is nearest to the border between a position and the one before it. */
-    private long nearestFree(long right) {
-        long first = position(End.FIRST);
-        long last = position(End.LAST);
-        long nearerEnd = Math.min(right - first, last + 1 - right);
-        for (long distance = hasHoles() ? 0 : nearerEnd; distance < nearerEnd; distance++) {
-            if (!exists(right - 1 - distance)) {
-                return right - 1 - distance;
-            } else if (!exists(right + distance)) {
-                return right + distance;
+    /** Searches both directions for room between a pivot and its neighbour, each time twice as far. */
+    private Spread shorterSpread(long pivot, End side) {
+        long neighbour =
+                find(side.opposite(), pivot - side.inwards(), 1, _ -> true).getFirst();
+        Spread spread = null;
+        for (long movedMax = 1; spread == null; movedMax *= 2) {
+            spread = spread(pivot, side, movedMax);
+            Spread other = spread(neighbour, side.opposite(), spread == null ? movedMax : spread.moved - 1);
+            spread = other == null ? spread : other;
+        }
+        return spread;
+    }
+
+    /**
+     * Returns the fewest neighbours whose distances can exceed their number, or null if they are too many. So each one
+     * moves away from the anchor. Beyond the end of the list there is always room.
+     */
+    private @Nullable Spread spread(long anchor, End towards, long movedMax) {
+        if (movedMax < 0) {
+            return null;
+        }
+        var search = new Visitor() {
+            long moved;
+            long farthest = anchor;
+            long distance;
+
+            @Override
+            public boolean visit(Row row) {
+                long position = positionOf(row.suffix());
+                distance = Math.abs(position - anchor) / (moved + 2);
+                if (distance > moved) {
+                    return false;
+                }
+                farthest = position;
+                return ++moved <= movedMax;
+            }
+        };
+        scan(towards.opposite(), anchor - towards.inwards(), search);
+        long distance = search.farthest == position(towards) ? Math.max(NEW_STEP, search.moved + 1) : search.distance;
+        return search.moved > movedMax ? null : new Spread(anchor, towards, search.moved, search.farthest, distance);
+    }
+
+    /** Moves the neighbours, the farthest first. So each new position is free. */
+    private void move(Spread spread) {
+        long start = spread.farthest;
+        for (long left = spread.moved; left > 0; ) {
+            for (long position : find(spread.towards, start, (int) Math.min(BATCH_ROWS, left), _ -> true)) {
+                byte[] element = rowAt(position).value();
+                rows.remove(suffix(position), element.length);
+                rows.add(suffix(spread.position(left--)), element);
+                start = position + spread.towards.inwards();
             }
         }
-        return nearerEnd == right - first ? first - 1 : last + 1;
     }
 
     /** Returns whether a visited row holds this element. A row of another length is not read. */
@@ -182,10 +251,10 @@ public final class ElementList {
         return suffix(position(End.LAST) + 1);
     }
 
-    private List<Long> find(End from, long start, byte[] element, int countMax) {
+    private List<Long> find(End from, long start, int countMax, Predicate<Row> matches) {
         List<Long> positions = new ArrayList<>();
         scan(from, start, row -> {
-            if (holds(row, element)) {
+            if (matches.test(row)) {
                 positions.add(positionOf(row.suffix()));
             }
             return positions.size() < countMax;
@@ -195,9 +264,9 @@ public final class ElementList {
 
     /** Moves an end whose element was removed to the next element. */
     private void moveInwards(End end) {
-        long next = position(end) + end.inwards();
+        long next = position(end) + end.inwards() * step();
         boolean onlyHole = span() == size() + 1;
-        setEnd(end, onlyHole || exists(next) ? next : positionAfter(end, next, 0));
+        setEnd(end, onlyHole || exists(next) ? next : positionAfter(end, next, 0), step());
     }
 
     private long positionAt(End from, long index) {
@@ -206,7 +275,7 @@ public final class ElementList {
         }
         return index > 0 && hasHoles()
                 ? positionAfter(from, position(from), index)
-                : position(from) + index * from.inwards();
+                : position(from) + index * from.inwards() * step();
     }
 
     /** Returns the position of the element that follows so many others, from a position on. */
@@ -230,8 +299,9 @@ public final class ElementList {
         return span() != size();
     }
 
+    /** Returns the number of elements and holes. */
     private long span() {
-        return position(End.LAST) - position(End.FIRST) + 1;
+        return (position(End.LAST) - position(End.FIRST)) / step() + 1;
     }
 
     private boolean exists(long position) {
@@ -246,17 +316,25 @@ public final class ElementList {
         return ByteBuffer.wrap(rows.fields()).getLong(end == End.FIRST ? 0 : Long.BYTES);
     }
 
-    private void setEnd(End end, long position) {
+    private long step() {
+        byte[] fields = rows.fields();
+        return fields.length > ENDS_BYTES ? 1L << fields[ENDS_BYTES] : 1;
+    }
+
+    private void setEnd(End end, long position, long step) {
         if (end == End.FIRST) {
-            setEnds(position, position(End.LAST));
+            setFields(position, position(End.LAST), step);
         } else {
-            setEnds(position(End.FIRST), position);
+            setFields(position(End.FIRST), position, step);
         }
     }
 
-    private void setEnds(long first, long last) {
-        rows.setFields(
-                ByteBuffer.allocate(2 * Long.BYTES).putLong(first).putLong(last).array());
+    private void setFields(long first, long last, long step) {
+        rows.setFields(ByteBuffer.allocate(ENDS_BYTES + 1)
+                .putLong(first)
+                .putLong(last)
+                .put((byte) Long.numberOfTrailingZeros(step))
+                .array());
     }
 
     private static byte[] suffix(long position) {

@@ -5,11 +5,15 @@ import static dev.varve.redis.types.CountingRows.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.sequencer.operations.KeyType;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ElementListTest {
 
@@ -83,24 +87,90 @@ class ElementListTest {
     }
 
     @Test
-    void anInsertMovesElementsOnlyUpToTheNearestHole() {
-        for (int i = 0; i < 1000; i++) {
-            list.push(End.LAST, bytes("" + i));
-        }
-        list.remove(End.FIRST, bytes("503"), 1);
+    void anInsertInTheMiddleWritesOneRowAndTheHead() {
+        fill(1000);
         rows.resetCounts();
-        list.insert(bytes("500"), End.LAST, bytes("new"));
-        assertThat(read(End.FIRST, 500, 5)).containsExactly("500", "new", "501", "502", "504");
-        assertThat(rows.writes).isLessThan(5);
+
+        insert("500", End.LAST, "new");
+
+        assertThat(rows.writes).isEqualTo(2);
+        assertThat(read(End.FIRST, 0, list.size())).isEqualTo(model);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"FIRST, false", "LAST, false", "FIRST, true", "LAST, true"})
+    void manyInsertsAtOnePlaceMoveFewElements(End side, boolean followsLastInsert) {
+        int inserts = 1000;
+        fill(200);
+        rows.resetCounts();
+
+        for (int i = 0; i < inserts; i++) {
+            insert(followsLastInsert && i > 0 ? "new" + (i - 1) : "100", side, "new" + i);
+        }
+
+        assertThat(rows.writes).isLessThan(20L * inserts);
+        assertThat(read(End.FIRST, 0, list.size())).isEqualTo(model);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1200, 1201", "2990, 9"})
+    void aListWithoutAStepIsSpreadOnceTowardsItsNearerEnd(int pivot, int moved) {
+        for (int i = 0; i < 3000; i++) {
+            rows.add(HexFormat.of().parseHex("01%016x".formatted(Long.MIN_VALUE + i)), bytes("" + i));
+            model.add("" + i);
+        }
+        rows.setFields(ByteBuffer.allocate(16).putLong(0).putLong(2999).array());
+        rows.resetCounts();
+
+        insert("" + pivot, End.LAST, "first");
+        assertThat(rows.writes).isEqualTo(2L * moved + 2);
+        insert("" + pivot, End.LAST, "second");
+
+        assertThat(rows.writes).isEqualTo(2L * moved + 4);
+        assertThat(read(End.LAST, 0, list.size())).isEqualTo(model.reversed());
+    }
+
+    @Test
+    void aListWhoseStepAnOlderNodeHasDroppedKeepsItsElements() {
+        fill(100);
+        rows.setFields(Arrays.copyOf(rows.fields(), 16));
+
+        insert("50", End.FIRST, "new");
+
+        assertThat(text(list.pop(End.FIRST))).isEqualTo(model.removeFirst());
+        assertThat(text(list.get(60))).isEqualTo(model.get(60));
+        assertThat(read(End.FIRST, 0, list.size())).isEqualTo(model);
+    }
+
+    @Test
+    void aQueueStopsScanningWhenTheElementsBeforeAnInsertHaveLeft() {
+        fill(10);
+        insert("5", End.FIRST, "new");
+        for (int i = 0; i < 100; i++) {
+            if (i == 11) {
+                rows.resetCounts();
+            }
+            list.push(End.LAST, bytes("job"));
+            list.pop(End.FIRST);
+        }
+
+        assertThat(rows.scans).isZero();
     }
 
     @Test
     void theBytesAreThoseOfTheFormat() {
         list.push(End.LAST, bytes("b"));
         list.push(End.FIRST, bytes("a"));
-        assertThat(rows.fields()).asHexString().isEqualTo("FFFFFFFFFFFFFFFF0000000000000000");
-        assertThat(rows.get(HexFormat.of().parseHex("017fffffffffffffff"))).isEqualTo(bytes("a"));
+        assertThat(rows.fields()).asHexString().isEqualTo("FFFFFFFFFFFFF00000000000000000000C");
+        assertThat(rows.get(HexFormat.of().parseHex("017ffffffffffff000"))).isEqualTo(bytes("a"));
         assertThat(rows.get(HexFormat.of().parseHex("018000000000000000"))).isEqualTo(bytes("b"));
+    }
+
+    private void fill(int elements) {
+        for (int i = 0; i < elements; i++) {
+            list.push(End.LAST, bytes("" + i));
+            model.add("" + i);
+        }
     }
 
     private void insert(String pivot, End side, String element) {
