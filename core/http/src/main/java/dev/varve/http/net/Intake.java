@@ -39,6 +39,13 @@ public abstract class Intake {
     private long leaseBytes;
     private Tenant leaseTenant = Tenant.ANONYMOUS;
     private FairBudget.@Nullable Waiter waiter;
+
+    /** The budget in which the request waits; null if it does not wait. */
+    private @Nullable FairBudget awaited;
+
+    /** The memory that only the end of the wait frees. See {@link RequestMemory#tryStall}. */
+    private long stalledBytes;
+
     private long waits;
     private long earlyNanos;
     private @Nullable Runnable onTurn;
@@ -193,14 +200,27 @@ public abstract class Intake {
             upload.abandon();
         }
         releaseLease();
+        cancelWait();
+    }
+
+    /** Gives up the place of the current request in a queue. The caller must set the next state. */
+    protected final void cancelWait() {
+        FairBudget budget = awaited;
         FairBudget.Waiter waiting = waiter;
-        waiter = null;
         waits++;
-        if (waiting != null) {
+        if (budget != null && waiting != null) {
             memory.waitingAnswers.remove(this);
-            connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
-            var _ = memory.of(waiting.amount()).cancel(waiting);
+            endWait();
+            var _ = budget.cancel(waiting);
         }
+    }
+
+    private void endWait() {
+        waiter = null;
+        awaited = null;
+        connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
+        memory.endStall(stalledBytes);
+        stalledBytes = 0;
     }
 
     // ---- Memory ----
@@ -228,17 +248,52 @@ public abstract class Intake {
             whenGranted.run();
             return;
         }
-        state = State.MEMORY;
-        long wait = ++waits;
         if (wanted > memory.leaseBytesMax()) {
+            state = State.MEMORY;
+            long wait = ++waits;
             connection.later(() -> refuseForEver(wait, wanted));
             return;
         }
-        connection.waits().begin(ClientWaits.Kind.INTAKE_MEMORY);
         if (connection.isAnswering() && RequestMemory.isLarge(wanted)) {
             memory.waitingAnswers.add(this);
         }
-        waiter = budget.await(tenant, wanted, () -> connection.later(() -> granted(wait, tenant, wanted, whenGranted)));
+        await(budget, tenant, wanted, () -> {
+            leaseBytes = wanted;
+            leaseTenant = tenant;
+            whenGranted.run();
+        });
+    }
+
+    /**
+     * Waits until a large reservation has grown to the given number of bytes, and then runs a task. Returns false if
+     * the wait could deadlock.
+     *
+     * @param unsharedBytes what the connection holds beyond its shared {@link GrowthPermit}
+     */
+    protected final boolean awaitLarger(long wanted, long unsharedBytes, Runnable whenGranted) {
+        if (!memory.tryStall(unsharedBytes, wanted - leaseBytes)) {
+            return false;
+        }
+        stalledBytes = unsharedBytes;
+        await(memory.large(), leaseTenant, wanted - leaseBytes, () -> {
+            leaseBytes = wanted;
+            whenGranted.run();
+        });
+        return true;
+    }
+
+    /** Lets the current request wait for an amount of a budget, which then belongs to the task. */
+    final void await(FairBudget budget, Tenant tenant, long amount, Runnable whenGranted) {
+        state = State.MEMORY;
+        long wait = ++waits;
+        connection.waits().begin(ClientWaits.Kind.INTAKE_MEMORY);
+        awaited = budget;
+        waiter = budget.await(
+                tenant, amount, () -> connection.later(() -> granted(wait, budget, tenant, amount, whenGranted)));
+    }
+
+    final boolean awaits(FairBudget budget) {
+        return budget.equals(awaited);
     }
 
     /**
@@ -246,9 +301,10 @@ public abstract class Intake {
      * connection that holds memory which only its own progress frees.
      */
     protected final void hurry() {
+        FairBudget budget = awaited;
         FairBudget.Waiter waiting = waiter;
-        if (waiting != null) {
-            RequestMemory.hurry(memory.of(waiting.amount()), waiting);
+        if (budget != null && waiting != null && !awaits(memory.solePermit())) {
+            RequestMemory.hurry(budget, waiting);
         }
     }
 
@@ -263,16 +319,13 @@ public abstract class Intake {
         }
     }
 
-    private void granted(long wait, Tenant tenant, long bytes, Runnable whenGranted) {
+    private void granted(long wait, FairBudget budget, Tenant tenant, long amount, Runnable whenGranted) {
         memory.waitingAnswers.remove(this);
         if (state != State.MEMORY || waits != wait) {
-            memory.release(tenant, bytes);
+            budget.release(tenant, amount);
             return;
         }
-        waiter = null;
-        connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
-        leaseBytes = bytes;
-        leaseTenant = tenant;
+        endWait();
         state = State.WORK;
         whenGranted.run();
         advance();
@@ -280,7 +333,7 @@ public abstract class Intake {
 
     /**
      * Increases the reservation to the given number of bytes. Returns false if there is too little memory. It never
-     * waits, because requests that hold memory and wait for more could deadlock.
+     * waits: see {@link #awaitLarger}.
      */
     public final boolean growLease(long wanted) {
         FairBudget budget = memory.of(wanted);

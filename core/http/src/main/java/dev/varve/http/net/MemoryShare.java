@@ -99,7 +99,7 @@ public final class MemoryShare {
     /**
      * Lets {@link #add} pass the queue for memory, and exceed the budget as a growing request may.
      *
-     * @param keptBytes what the connection holds until the wait ends
+     * @param keptBytes what the connection holds until the wait ends, beyond its shared {@link GrowthPermit}
      * @return false if the wait could deadlock. The caller must end it
      */
     public boolean hurry(long keptBytes) {

@@ -15,7 +15,8 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Bytes are reserved <em>before</em> they are read from a socket. So a request that does not fit stays in the
  * socket, and flow control slows its sender down. A command cannot drop its arguments while it waits for the memory of
- * its reply. So it waits only if that cannot deadlock: see {@link #tryStall}. Thread-safe.
+ * further ones, or of its reply. So it needs a {@link GrowthPermit} first. Any other wait of a connection that holds
+ * memory begins only if it cannot deadlock: see {@link #tryStall}. Thread-safe.
  */
 public final class RequestMemory {
 
@@ -36,12 +37,16 @@ public final class RequestMemory {
     private final FairBudget small;
     private final FairBudget large;
     private final FairBudget transfers;
+    private final FairBudget sharedPermits;
+    private final FairBudget solePermit = new FairBudget(1, 0);
+    private final long sharedBytes;
     private final Allocator allocator;
     private final long shareBytes;
     private final long partBytes;
+    private final long commandBytes;
     private final long leaseBytesMax;
 
-    /** What the connections hold that wait for more. */
+    /** What the connections hold that wait for more, beyond their shared permits. */
     @GuardedBy("this")
     private long stalledBytes;
 
@@ -62,6 +67,9 @@ public final class RequestMemory {
         long mostBytes = Math.min(large.capacity() / 6 * 5, sureBytes);
         shareBytes = Math.min(SHARE_BYTES_MAX, Math.max(mostBytes, largestBytes + SMALL_BYTES_MAX));
         partBytes = Math.max(shareBytes, Math.min(2 * large.capacity(), sureBytes));
+        commandBytes = Math.max(Math.max(partBytes, large.capacity() / 2 * 3), 2 * (largestBytes + SMALL_BYTES_MAX));
+        sharedBytes = Math.min(large.capacity(), partBytes) / 4;
+        sharedPermits = new FairBudget(sharedBytes - sharedBytes / 8, sharedBytes / 8);
     }
 
     /** A quarter more is kept for tenants who hold little. */
@@ -88,6 +96,19 @@ public final class RequestMemory {
         budget.hurry(waiter, budget.capacity());
     }
 
+    /** The most that all shared {@linkplain GrowthPermit permits} cover. Beside that much, a request counts as alone. */
+    public long sharedBytes() {
+        return sharedBytes;
+    }
+
+    FairBudget sharedPermits() {
+        return sharedPermits;
+    }
+
+    FairBudget solePermit() {
+        return solePermit;
+    }
+
     /** Returns whether a request can get an amount while so much stays in use, beside idle subscribers and the like. */
     public boolean fitsBeside(long heldBytes, long wantedBytes) {
         return grantBeside(heldBytes, wantedBytes) == wantedBytes;
@@ -104,10 +125,11 @@ public final class RequestMemory {
 
     /**
      * Counts memory that a connection keeps while it waits for more, until {@link #endStall}. Returns false if the
-     * wanted amount does not fit beside all such memory. So the connection that came last can always go on.
+     * wanted amount does not fit beside all such memory and the shared permits. So the connection that came last can
+     * always go on.
      */
     synchronized boolean tryStall(long heldBytes, long wantedBytes) {
-        boolean fits = fitsBeside(stalledBytes + heldBytes, wantedBytes);
+        boolean fits = heldBytes == 0 || fitsBeside(sharedBytes + stalledBytes + heldBytes, wantedBytes);
         stalledBytes += fits ? heldBytes : 0;
         return fits;
     }
@@ -131,9 +153,12 @@ public final class RequestMemory {
         return partBytes;
     }
 
-    /** The most that the arguments and the reply of a command may have together. Released versions take that much. */
+    /**
+     * The most that the arguments and the reply of a command may have together. Released versions take one and a half
+     * times the capacity, and {@code GETSET} needs the largest value twice.
+     */
     public long commandBytes() {
-        return Math.max(partBytes, large.capacity() / 2 * 3);
+        return commandBytes;
     }
 
     /** The most that one request can ever get. */

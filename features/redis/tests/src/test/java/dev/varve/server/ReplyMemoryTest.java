@@ -8,7 +8,9 @@ import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.http.options.Timeouts;
 import dev.varve.redisserver.resp.RedisSocket;
+import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.Ticker;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
@@ -17,10 +19,17 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -31,7 +40,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Commands keep their arguments while they wait for the memory of their replies, or for {@code EXEC}. */
+/** Commands keep their arguments while they wait for the memory of further ones or of a reply, or for {@code EXEC}. */
 @Tag("proof")
 @Timeout(120)
 class ReplyMemoryTest {
@@ -52,6 +61,10 @@ class ReplyMemoryTest {
     }
 
     private void start(Path directory, long requestBytes, long heapBytes) throws IOException {
+        start(directory, requestBytes, heapBytes, Environment.system().ticker());
+    }
+
+    private void start(Path directory, long requestBytes, long heapBytes, Ticker ticker) throws IOException {
         Environment real = Environment.system();
         server = VarveServer.start(
                 ServerOptions.builder(directory)
@@ -60,10 +73,9 @@ class ReplyMemoryTest {
                         .requestMemoryBytes(requestBytes)
                         .timeouts(Timeouts.defaults().withRequest(Duration.ofHours(1)))
                         .build(),
-                new Environment(real.files(), real.ticker(), real.wallClock(), real.random(), heapBytes));
-        int port = Objects.requireNonNull(server.respAddress()).getPort();
-        first = new RedisSocket(port);
-        second = new RedisSocket(port);
+                new Environment(real.files(), ticker, real.wallClock(), real.random(), heapBytes));
+        first = new RedisSocket(port());
+        second = new RedisSocket(port());
         assertThat(first.call("HSET", "hash", "a", VALUE)).isEqualTo(":1");
         Accounts.awaitEmpty(server);
     }
@@ -76,21 +88,132 @@ class ReplyMemoryTest {
     }
 
     @Test
-    void ofTwoCommandsThatWaitForEachOtherOneIsRefusedAndOneSucceeds() throws IOException {
+    void commandsWhoseRepliesDoNotFitBesideEachOthersArgumentsTakeTurns() throws IOException {
         first.call("SET", "a", VALUE);
-        first.call("SET", "b", VALUE);
-        Accounts.awaitEmpty(server);
-        Allocator allocator = Accounts.of(server);
-        try (Account work = allocator.open(Purpose.WORK)) {
-            work.await(allocator.sureBytes(Purpose.WORK), () -> {});
-            first.sendAll(List.of(List.of("GETSET", "a", VALUE)));
-            second.sendAll(List.of(List.of("GETSET", "b", VALUE)));
-            Eventually.until("both have their arguments", () -> allocator.usedBytes(Purpose.REQUEST) >= 16 * MIB);
+
+        assertThat(sendAtOnce(4, List.of("GETSET", "a", VALUE))).allMatch(reply -> reply.contains(VALUE));
+    }
+
+    @Test
+    void theLeastMemoryForRequestsTakesAGetsetOfTheValueLimit(@TempDir Path directory) throws IOException {
+        stop();
+        start(directory, ServerOptions.largestBodyBytes(StoreOptions.defaults()), 96 * MIB);
+        first.call("SET", "a", VALUE);
+
+        assertThat(sendAtOnce(2, List.of("GETSET", "a", VALUE))).allMatch(reply -> reply.contains(VALUE));
+    }
+
+    /** The keys of each command take 1 MB, and the reply 12. */
+    @Test
+    void manyLargeMgetsWaitForTheirMemory() throws IOException {
+        first.call("SET", "a", VALUE.substring(0, 3000));
+        List<String> command = new ArrayList<>(List.of("MGET"));
+        command.addAll(Collections.nCopies(4000, "a"));
+
+        assertThat(sendAtOnce(16, command)).allMatch(reply -> reply.startsWith("*4000"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"MSET, 4096, 1024", "MSET, 4, 1048576", "HSET, 1024, 4096"})
+    void manyLargeWritesWaitForTheMemoryOfAllTheirArguments(String name, int values, int bytes) throws IOException {
+        List<String> command = new ArrayList<>(name.equals("HSET") ? List.of(name, "other") : List.of(name));
+        for (int i = 0; i < values; i++) {
+            command.addAll(List.of("key" + i, VALUE.substring(0, bytes)));
         }
-        assertThat(List.of(first.reply(), second.reply()))
-                .satisfiesExactlyInAnyOrder(
-                        reply -> assertThat(reply.contains(VALUE)).isTrue(),
-                        reply -> assertThat(reply.substring(0, 9)).isEqualTo("-LOADING "));
+
+        assertThat(sendAtOnce(16, command)).allMatch(reply -> reply.matches("\\+OK|:\\d+"));
+    }
+
+    /** Sends a command on many connections at once. Returns the replies, none of which may be an error. */
+    private List<String> sendAtOnce(int clients, List<String> command) throws IOException {
+        byte[] bytes = encoded(command);
+        CountDownLatch mayEnd = new CountDownLatch(1);
+        AtomicInteger sent = new AtomicInteger();
+        List<Future<String>> replies = new ArrayList<>();
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            for (int i = 0; i < clients; i++) {
+                replies.add(threads.submit(() -> {
+                    try (RedisSocket client = new RedisSocket(port())) {
+                        client.write(Arrays.copyOf(bytes, bytes.length - 1));
+                        sent.incrementAndGet();
+                        mayEnd.await();
+                        client.write(new byte[] {'\n'});
+                        return client.reply();
+                    }
+                }));
+            }
+            try {
+                Eventually.until("a client waits for the end of its command", () -> sent.get() > 0);
+            } finally {
+                mayEnd.countDown();
+            }
+        }
+        List<String> all = replies.stream().map(Future::resultNow).toList();
+        assertThat(all).filteredOn(reply -> reply.startsWith("-")).isEmpty();
+        Accounts.awaitEmpty(server);
+        return all;
+    }
+
+    private static byte[] encoded(List<String> command) {
+        StringBuilder text = new StringBuilder("*" + command.size() + "\r\n");
+        command.forEach(word -> text.append('$')
+                .append(word.length())
+                .append("\r\n")
+                .append(word)
+                .append("\r\n"));
+        return text.toString().getBytes(ISO_8859_1);
+    }
+
+    private int port() {
+        return Objects.requireNonNull(server.respAddress()).getPort();
+    }
+
+    @Test
+    void aCommandWaitsForTheMemoryOfALaterArgument() throws IOException {
+        Allocator allocator = Accounts.of(server);
+        byte[] bytes = encoded(List.of("MSET", "a", VALUE.substring(0, 2 * MIB), "b", VALUE.substring(0, 2 * MIB)));
+        CompletableFuture<Void> sent;
+        try (Account others = allocator.open(Purpose.REQUEST)) {
+            first.write(Arrays.copyOf(bytes, 100));
+            Eventually.until("the first value has memory", () -> allocator.usedBytes(Purpose.REQUEST) >= 2 * MIB);
+            others.adopt(allocator.sureBytes(Purpose.REQUEST));
+            sent = writeInBackground(Arrays.copyOfRange(bytes, 100, bytes.length));
+            Eventually.until("the command waits", () -> allocator.isWanted(Purpose.REQUEST));
+        }
+        assertThat(first.reply()).isEqualTo("+OK");
+        sent.join();
+    }
+
+    @Test
+    void aCommandThatBeginsToArriveAndStopsLeavesRoomForOthersAndItsPermitEndsWithIt() throws IOException {
+        first.write(Arrays.copyOf(encoded(List.of("GETSET", "a", VALUE)), 100));
+        Eventually.until("it has memory", () -> Accounts.of(server).usedBytes(Purpose.REQUEST) >= 8 * MIB);
+
+        assertThat(second.call("MSET", "a", VALUE.substring(0, MIB), "b", "1")).isEqualTo("+OK");
+        first.close();
+        assertThat(second.call("MSET", "a", VALUE, "b", "1")).isEqualTo("+OK");
+    }
+
+    @Test
+    void aCommandThatGetsNoMemoryBeforeItsDeadlineKeepsItsConnection(@TempDir Path directory) throws IOException {
+        stop();
+        AtomicLong skippedNanos = new AtomicLong();
+        start(directory, 32 * MIB, 96 * MIB, () -> System.nanoTime() + skippedNanos.get());
+        Allocator allocator = Accounts.of(server);
+        try (Account others = allocator.open(Purpose.REQUEST)) {
+            others.charge(allocator.sureBytes(Purpose.REQUEST));
+            CompletableFuture<Void> sent = writeInBackground(encoded(List.of("GETSET", "a", VALUE)));
+            Eventually.until("the command waits", () -> allocator.isWanted(Purpose.REQUEST));
+            skippedNanos.set(Duration.ofHours(2).toNanos());
+
+            assertThat(first.reply()).startsWith("-LOADING ").contains("memory");
+            sent.join();
+        }
+        assertThat(first.call("GETSET", "a", VALUE)).doesNotStartWith("-");
+    }
+
+    private CompletableFuture<Void> writeInBackground(byte[] bytes) {
+        return CompletableFuture.runAsync(() -> assertThatNoException().isThrownBy(() -> first.write(bytes)));
     }
 
     @Test

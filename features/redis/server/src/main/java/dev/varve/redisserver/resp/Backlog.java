@@ -1,6 +1,8 @@
 package dev.varve.redisserver.resp;
 
+import dev.varve.http.net.GrowthPermit;
 import dev.varve.http.net.MemoryShare;
+import dev.varve.http.net.RequestMemory;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -129,7 +131,9 @@ final class Backlog {
     void expect(long bytes, long commandBytes, LongConsumer then) {
         expectedBytes = 0;
         trim(); // A request that holds memory must not wait for more.
-        long granted = connection.loop().network().memory().grantBeside(commandBytes + share.heldBytes(), bytes);
+        RequestMemory memory = connection.loop().network().memory();
+        long heldBytes = commandBytes + share.heldBytes();
+        long granted = memory.grantBeside(heldBytes == 0 ? 0 : memory.sharedBytes() + unshared(heldBytes), bytes);
         share.add(granted, () -> {
             expectedBytes = granted;
             missingBytes = bytes - granted;
@@ -155,7 +159,13 @@ final class Backlog {
      * @param commandBytes what the connection's commands hold
      */
     boolean hurry(long commandBytes) {
-        return share.hurry(commandBytes + share.heldBytes());
+        return share.hurry(unshared(commandBytes + share.heldBytes()));
+    }
+
+    /** Returns the part of the connection's memory for which it gets no shared permit. */
+    private long unshared(long heldBytes) {
+        GrowthPermit permit = connection.reader().permit();
+        return permit.tryShare(heldBytes) ? 0 : permit.unsharedBytes(heldBytes);
     }
 
     /** The expected replies are about to be written, or will not come. */

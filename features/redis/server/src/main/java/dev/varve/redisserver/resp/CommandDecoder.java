@@ -403,6 +403,15 @@ final class CommandDecoder {
                         && Arrays.stream(arguments, Math.min(3, count), count).anyMatch(word -> hasPrefix(word, "if")));
     }
 
+    /** Returns whether the current command may need more memory than its size so far: for arguments, or a reply. */
+    boolean mayGrow() {
+        return left != 1
+                || count == 0
+                || hasPrefix(lastName, "get")
+                || hasPrefix(lastName, "eval")
+                || hasPrefix(lastName, "fcall");
+    }
+
     /** Discards the current command. It still has to be read, so that the next one can be. */
     void drop() {
         droppedMayExceedValue = mayExceedValue();

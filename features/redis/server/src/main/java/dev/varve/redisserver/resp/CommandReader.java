@@ -1,7 +1,9 @@
 package dev.varve.redisserver.resp;
 
+import dev.varve.http.net.GrowthPermit;
 import dev.varve.http.net.Intake;
 import dev.varve.http.net.TimedRequest;
+import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
 import dev.varve.service.SizeLimits;
@@ -25,6 +27,7 @@ final class CommandReader extends Intake {
     private final CommandDispatcher dispatcher;
     private final CommandDecoder decoder;
     private final CommandSize size;
+    private final GrowthPermit permit;
 
     /** Bytes that are not decoded yet, or null. */
     private @Nullable ByteBuf input;
@@ -32,6 +35,9 @@ final class CommandReader extends Intake {
     private @Nullable Request request;
     /** Whether {@link #request} has been read completely. */
     private boolean complete;
+
+    /** Whether the command that is being read has waited for memory, or for its turn to get some. */
+    private boolean hasWaited;
 
     private boolean decoding;
     private long arrivedNanos;
@@ -55,6 +61,7 @@ final class CommandReader extends Intake {
         super(connection);
         this.connection = connection;
         this.backlog = backlog;
+        this.permit = new GrowthPermit(connection);
         this.dispatcher = new CommandDispatcher(connection);
         SizeLimits limits = connection.server().limits();
         this.size = new CommandSize(connection.loop().network().memory().partBytes());
@@ -106,7 +113,11 @@ final class CommandReader extends Intake {
             }
         } else if ((state() == State.HEAD || commandWaits()) && backlog.isStuck(now)) {
             refusePipeline();
-        } else if (backlog.hasInput() || !connection.channel().isWritable() || blocksOwnMemory()) {
+        } else if (permit.isAwaited() && permit.tryShare(permitBytes())) {
+            cancelWait();
+            reserve();
+            advance();
+        } else if (backlog.hasInput() || !connection.channel().isWritable() || blocksOwnMemory() || permit.isHeld()) {
             advance(); // Memory may have become free.
         }
     }
@@ -203,6 +214,7 @@ final class CommandReader extends Intake {
             connection.readLater(this::takeBacklog);
         }
         backlog.trim();
+        trimPermit();
         if (blocksOwnMemory()) {
             hurry();
         }
@@ -230,11 +242,12 @@ final class CommandReader extends Intake {
                 : connection.loop().now();
     }
 
-    /** Returns whether the current command waits for memory, while later commands or a transaction hold some. */
+    /** Returns whether the current command waits for memory, while it, later commands or a transaction hold some. */
     private boolean blocksOwnMemory() {
         return state() == State.MEMORY
-                && connection.channel().isWritable() // A client that does not read gets no more.
-                && (backlog.holdsInput() || connection.queue().heldBytes() > 0);
+                && (leaseBytes() > 0
+                        || (connection.channel().isWritable() // A client that does not read gets no more.
+                                && (backlog.holdsInput() || connection.queue().heldBytes() > 0)));
     }
 
     private boolean readsSocket() {
@@ -290,6 +303,7 @@ final class CommandReader extends Intake {
             }
         } else if (found == CommandDecoder.State.MEMORY) {
             allocate();
+            hasWaited |= commandWaits();
         } else if (found == CommandDecoder.State.LONG_VALUE && leaseBytes() == 0) {
             request = connection.newRequest();
             whenFirst(this::beginUpload);
@@ -340,33 +354,78 @@ final class CommandReader extends Intake {
         }
     }
 
-    /** Reserves memory for a command that is not small, before its arguments are read. */
+    // ---- Memory ----
+
+    /** Reserves memory for a command that is not small, before its next argument is read. */
     private void allocate() {
-        long bytes = size.chargedBytes();
-        if (leaseBytes() == 0 && connection.plans().mayNeed(bytes)) {
+        if (leaseBytes() == 0 && connection.plans().mayNeed(size.chargedBytes())) {
             whenFirst(this::allocate);
             return;
         }
         request = request == null ? connection.newRequest() : request;
         if (connection.server().tooLarge(decoder) != null) {
-            releaseLease();
-            decoder.drop();
-            awaitBody();
+            drop();
             return;
         }
-        connection.queue().leaveRoom(bytes);
+        connection.queue().leaveRoom(size.chargedBytes());
         if (leaseBytes() == 0) {
-            withMemory(bytes, () -> {
-                grant();
-                awaitBody();
-            });
-        } else if (growLease(Math.max(
-                        bytes, Math.min(2 * leaseBytes(), connection.server().shareBytes())))
-                || growLease(bytes)) {
-            grant();
+            trimPermit();
+        }
+        if (!(decoder.mayGrow() || permit.isHeld()) || permit.tryShare(permitBytes())) {
+            reserve();
+        } else if (connection.allAnswered()) {
+            permit.withSole(this::reserve);
         } else {
-            releaseLease();
-            decoder.drop();
+            whenFirst(this::allocate);
+        }
+    }
+
+    /** Returns the next size of the lease. It doubles, so that few arguments need the budget. */
+    private long nextLeaseBytes() {
+        return Math.max(
+                size.chargedBytes(),
+                Math.min(2 * leaseBytes(), connection.server().shareBytes()));
+    }
+
+    /** Returns what a permit must cover before the lease grows. */
+    private long permitBytes() {
+        return connection.plans().bytesBeforeReplies() + nextLeaseBytes();
+    }
+
+    private void reserve() {
+        long bytes = size.chargedBytes();
+        if (leaseBytes() == 0) {
+            withMemory(bytes, this::readOn);
+        } else if (growLease(nextLeaseBytes()) || growLease(bytes)) {
+            readOn();
+        } else if (!awaitLarger(bytes, permit.unsharedBytes(leaseBytes()), this::readOn)) {
+            drop();
+        }
+    }
+
+    private void readOn() {
+        grant();
+        if (state() != State.BODY) {
+            awaitBody();
+        }
+    }
+
+    /** Skips the rest of the current command, which then gets an error. */
+    private void drop() {
+        releaseLease();
+        decoder.drop();
+        awaitBody();
+    }
+
+    GrowthPermit permit() {
+        return permit;
+    }
+
+    /** Keeps only the permit for commands that may still need memory. */
+    private void trimPermit() {
+        boolean isArriving = decoder.hasBegun() && (leaseBytes() > 0 || state() == State.MEMORY);
+        if (permit.isHeld() && !isArriving && !backlog.awaitsMemory()) {
+            permit.reduce(connection.plans().bytesBeforeReplies());
         }
     }
 
@@ -403,6 +462,7 @@ final class CommandReader extends Intake {
     protected void next() {
         request = null;
         complete = false;
+        hasWaited = false;
         super.next();
     }
 
@@ -411,6 +471,15 @@ final class CommandReader extends Intake {
         if (state() == State.HEAD && !hasInput()) { // A client would take it for the reply to its next command.
             refusal = problem;
             refusedNanos = connection.loop().now();
+            return;
+        }
+        boolean isLate = problem.code() == ErrorCode.OVERLOADED || problem.code() == ErrorCode.DEADLINE_EXCEEDED;
+        if (isLate && hasWaited && decoder.hasBegun() && upload == null) { // The client is not to blame.
+            hasWaited = false;
+            abandon();
+            request = connection.newRequest();
+            drop();
+            advance();
             return;
         }
         Request refused = complete ? request : null;
@@ -439,6 +508,7 @@ final class CommandReader extends Intake {
             upload = null;
         }
         if (state() == State.CLOSED) {
+            permit.reduce(0);
             releaseInput();
         }
     }

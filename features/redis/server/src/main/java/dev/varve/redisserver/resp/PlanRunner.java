@@ -167,6 +167,19 @@ final class PlanRunner {
                 || !memory.fitsBeside(heldBytes + wantedBytes, memory.shareBytes());
     }
 
+    /** Returns the large memory of the unanswered commands, or 0 if none of them can need memory for its reply. */
+    long bytesBeforeReplies() {
+        Pipeline pipeline = running;
+        List<PipedCommand> submitted = pipeline == null ? List.of() : pipeline.commands;
+        return mayHaveLargeReply(submitted) || mayHaveLargeReply(waiting)
+                ? connection.queue().heldBytes() + Pipeline.largeBytes(submitted) + Pipeline.largeBytes(waiting)
+                : 0;
+    }
+
+    private static boolean mayHaveLargeReply(Collection<PipedCommand> commands) {
+        return commands.stream().anyMatch(command -> !WritePipeline.isPlain(command.direct));
+    }
+
     // ---- Forming pipelines ----
 
     /** Starts the next pipeline, if none is in flight. Returns whether commands have been answered meanwhile. */

@@ -71,7 +71,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
     }
 
     /** Returns whether a plan only sets values, whatever the keys hold. Such changes need no read. */
-    private static boolean isPlain(Plan plan) {
+    static boolean isPlain(Plan plan) {
         for (int i = 0; i < plan.operations().size(); i++) {
             Operation operation = plan.operations().get(i);
             if (!(operation instanceof Operation.Set set)
