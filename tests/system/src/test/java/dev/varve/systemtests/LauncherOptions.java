@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Checkout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -13,18 +14,24 @@ public final class LauncherOptions {
 
     /** Runs the launcher's own function, without jars or an AOT cache. It prints the command instead of starting it. */
     private static final String SCRIPT = """
-            source ../packaging/varve
+            source "$1"
             class_path() { classpath= boot=(); }
             exec() { printf '%s\\n' "${@:2}"; }
-            dist=/dev/null jdk=$1
-            launch "${@:2}"
+            dist=/dev/null jdk=$2
+            launch "${@:3}"
             """;
 
     private LauncherOptions() {}
 
     /** Returns the options for these arguments of {@code varve}. They include the size of the heap. */
     public static List<String> of(List<String> arguments) {
-        List<String> command = new ArrayList<>(List.of("bash", "-c", SCRIPT, "bash", System.getProperty("java.home")));
+        List<String> command = new ArrayList<>(List.of(
+                "bash",
+                "-c",
+                SCRIPT,
+                "bash",
+                Checkout.file("packaging/varve").toString(),
+                System.getProperty("java.home")));
         command.addAll(arguments);
         try {
             Process bash = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -501,7 +501,7 @@ class LauncherTest {
         Path module = Files.writeString(root.resolve("core/storage/pom.xml"), "");
         Path tests = Files.createDirectories(root.resolve("core/storage/src/test"));
         Path testkit = Files.writeString(
-                Files.createDirectories(root.resolve("testkit")).resolve("pom.xml"), "");
+                Files.createDirectories(root.resolve("tests/testkit")).resolve("pom.xml"), "");
         FileTime built = FileTime.from(Instant.now().plusSeconds(10));
         Files.setLastModifiedTime(root.resolve("target/launcher/current"), built);
         for (Path other : List.of(tests, testkit)) {
