@@ -11,6 +11,8 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.log.SegmentSet;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -316,6 +318,35 @@ public class Store implements AutoCloseable {
      */
     public @Nullable Entry getEntry(byte[] key) {
         return reader.entry(key, StoreReader.NOW, StoreReader.NONE);
+    }
+
+    /**
+     * The values of some keys as of one revision, in the order of the keys. A missing key has null. On Linux, the keys
+     * that are not in memory are read from the disk together, which is several times as fast as a {@link #get} of each.
+     *
+     * @throws StoreException if {@link #get} would fail for one of the keys
+     */
+    public List<byte @Nullable []> getAll(List<byte[]> keys) {
+        List<byte[]> named = List.copyOf(keys);
+        List<byte @Nullable []> values = new ArrayList<>(named.size());
+        try (Snapshot now = snapshot()) {
+            StoredKeys stored = StoredKeys.of(now);
+            stored.reportMisses(ReadBatch.withValues(named));
+            for (byte[] key : named) {
+                Stored found = stored.key(key, Integer.MAX_VALUE, false);
+                values.add(found == null ? null : found.isHead() ? stringOf(now, key, found) : found.value());
+            }
+        }
+        return values;
+    }
+
+    /**
+     * Reads a key of a snapshot whose entry is a head. Only a chunked string has a value then.
+     *
+     * @hidden
+     */
+    protected byte @Nullable [] stringOf(Snapshot snapshot, byte[] key, Stored head) {
+        return snapshot.get(key);
     }
 
     /** Like {@link #getEntry}, with the deadline of the key. The answer is never {@link Lookup#COLD}. */

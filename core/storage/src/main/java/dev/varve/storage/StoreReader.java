@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntUnaryOperator;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -68,7 +69,7 @@ public final class StoreReader {
     private final StateMachine state;
     private final StoreCounters counters;
     private final AtomicBoolean closed;
-    private final StoredKeys newest = new StoredKeyReader(this, null);
+    private final StoredKeys newest = new StoredKeyReader(this, null, null);
 
     /** Null if a chunked string cannot be read here. The server reads its chunks by itself. */
     private volatile @Nullable ChunkedStrings chunked;
@@ -111,15 +112,14 @@ public final class StoreReader {
         return newest;
     }
 
-    /** Returns a reader like {@link #newest} for one write. */
-    public EarlyKeys early() {
-        return new EarlyKeys(this, state);
+    /** Returns a reader like {@link #newest()} for one thread, which {@linkplain StoredKeys#reportMisses reports}. */
+    public StoredKeys newest(Miss.Listener listener) {
+        return new StoredKeyReader(this, null, listener);
     }
 
-    /** See {@link StoredKeys}. */
-    @Nullable
-    Stored read(int keyspace, byte[] key, long revision, boolean resident, Predicate<IndexEntry> wantsValue) {
-        return stored(keyspace, entry(keyspace, key, revision, resident, wantsValue), wantsValue);
+    /** Returns a reader like {@link #newest()} for one write. */
+    public EarlyKeys early() {
+        return new EarlyKeys(this, state);
     }
 
     /** See {@link StateMachine#read}. */
@@ -131,6 +131,19 @@ public final class StoreReader {
         } catch (IOException e) {
             throw failure(e);
         }
+    }
+
+    /** See {@link StateMachine#tryRead}. */
+    @Nullable
+    IndexEntry tryEntry(int keyspace, byte[] key, long revision, Predicate<IndexEntry> wantsValue) {
+        requireOpen();
+        return state.tryRead(keyspace, key, revision, wantsValue);
+    }
+
+    /** See {@link StateMachine#prefetch}. */
+    int prefetch(int keyspace, List<byte[]> keys, long revision, @Nullable IntUnaryOperator lengthMax) {
+        requireOpen();
+        return state.prefetch(keyspace, keys, revision, lengthMax);
     }
 
     /** See {@link StoredKeys#expect}. */
@@ -356,21 +369,21 @@ public final class StoreReader {
     /** Walks all keys or rows of a range as of a registered revision. */
     StoredCursor walk(int keyspace, KeyRange range, Order order, long revision, boolean readAhead, Expired expired) {
         RangeReader entries = entries(keyspace, range, order, revision, readAhead, expired);
-        return cursor(keyspace, entries, revision);
+        return cursor(keyspace, entries);
     }
 
     /** See {@link StoredKeys#guardedRows}. */
     StoredCursor guardedRows(KeyRange range, Order order, ScanGuard guard) {
         try (StoreSnapshot now = register(NONE)) {
             RangeReader entries = entries(Frames.ROWS, range, order, now.revision(), false, NONE);
-            return cursor(Frames.ROWS, entries.guardedBy(guard), now.revision());
+            return cursor(Frames.ROWS, entries.guardedBy(guard));
         }
     }
 
-    private StoredCursor cursor(int keyspace, RangeReader entries, long revision) {
+    private StoredCursor cursor(int keyspace, RangeReader entries) {
         return new StoreCursor(
                 keyspace == Frames.ROWS ? entries.startingSmall() : entries,
-                item -> item.isFetched() ? item.value() : value(keyspace, item.key(), revision),
+                item -> item.isFetched() ? item.value() : value(keyspace, item.key(), entries),
                 this::requireOpen,
                 this::failure);
     }
@@ -385,6 +398,20 @@ public final class StoreReader {
                 : state.index(start, end, ascending, revision);
         return entries.skipping(item -> expired.hasPassed(item.entry().deadlineMicros(), revision)
                 && expires(item.key(), item.entry(), revision));
+    }
+
+    /** Reads the value of a cursor's current entry. After a miss it prefetches the values of the next entries. */
+    private byte[] value(int keyspace, byte[] key, RangeReader entries) {
+        long revision = entries.revision();
+        if (entries.mayPrefetch()) {
+            IndexEntry entry = tryEntry(keyspace, key, revision, _ -> true);
+            byte[] value = entry == null ? null : entry.value();
+            if (value != null) {
+                return value;
+            }
+            var _ = prefetch(keyspace, entries.keysToPrefetch(ReadBatch.WINDOW_KEYS), revision, _ -> Integer.MAX_VALUE);
+        }
+        return value(keyspace, key, revision);
     }
 
     /** Reads the value of an entry that a cursor has found. It looks again, since the value may have moved. */

@@ -1,9 +1,7 @@
 package dev.varve.storage;
 
 import dev.varve.storage.StoreException.Kind;
-import dev.varve.storage.index.IndexEntry;
 import java.util.function.LongConsumer;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** A registered revision of a store. */
@@ -64,13 +62,13 @@ final class StoreSnapshot implements Snapshot {
     }
 
     StoredKeys stored() {
-        return new StoredKeyReader(reader, this);
+        return new StoredKeyReader(reader, this, null);
     }
 
-    /** See {@link StoredKeys}. */
+    /** Judges the deadline of a key that was just read as of this revision. */
     @Nullable
-    Stored read(int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue) {
-        Stored found = reader.read(keyspace, key, revision, resident, wantsValue);
+    Stored unlessExpired(byte[] key, @Nullable Stored read, boolean resident) {
+        Stored found = read;
         long deadlineMicros = found == null ? 0 : found.deadlineMicros();
         if (resident) {
             found = deadlineMicros == 0 || expired.isSurelyAhead(deadlineMicros) ? found : Stored.COLD;

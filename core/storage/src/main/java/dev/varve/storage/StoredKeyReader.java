@@ -15,9 +15,13 @@ final class StoredKeyReader implements StoredKeys {
     /** Null to read the newest state. */
     private final @Nullable StoreSnapshot snapshot;
 
-    StoredKeyReader(StoreReader reader, @Nullable StoreSnapshot snapshot) {
+    /** Null unless a single thread uses this reader. */
+    private Miss.@Nullable Listener listener;
+
+    StoredKeyReader(StoreReader reader, @Nullable StoreSnapshot snapshot, Miss.@Nullable Listener listener) {
         this.reader = reader;
         this.snapshot = snapshot;
+        this.listener = listener;
     }
 
     @Override
@@ -37,8 +41,7 @@ final class StoredKeyReader implements StoredKeys {
 
     @Override
     public @Nullable Boolean isIndexed(byte[] key, long deadlineMicros, boolean resident) {
-        long revision = snapshot == null ? StoreReader.NOW : snapshot.revision();
-        return isIndexed(reader.entry(Frames.USER, key, revision, resident, entry -> false), deadlineMicros);
+        return isIndexed(reader.entry(Frames.USER, key, revision(), resident, entry -> false), deadlineMicros);
     }
 
     /** Returns the result of {@link StoredKeys#isIndexed} for the entry of a key. */
@@ -59,10 +62,33 @@ final class StoredKeyReader implements StoredKeys {
         return read(Frames.ROWS, rowKey, resident, entry -> entry.valueLength() <= lengthMax);
     }
 
+    @Override
+    public void reportMisses(Miss.Listener next) {
+        if (snapshot != null) { // All threads share the reader of the newest state.
+            listener = next;
+        }
+    }
+
+    private long revision() {
+        return snapshot == null ? StoreReader.NOW : snapshot.revision();
+    }
+
     private @Nullable Stored read(int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue) {
-        return snapshot == null
-                ? reader.read(keyspace, key, StoreReader.NOW, resident, wantsValue)
-                : snapshot.read(keyspace, key, resident, wantsValue);
+        Stored found = reader.stored(keyspace, entry(keyspace, key, resident, wantsValue), wantsValue);
+        return snapshot == null ? found : snapshot.unlessExpired(key, found, resident);
+    }
+
+    private @Nullable IndexEntry entry(int keyspace, byte[] key, boolean resident, Predicate<IndexEntry> wantsValue) {
+        Miss.Listener told = listener;
+        if (told != null && !resident) {
+            IndexEntry entry = reader.tryEntry(keyspace, key, revision(), wantsValue);
+            if (entry == null || !entry.isCold()) {
+                return entry;
+            } else if (!told.missed(new Miss(reader, keyspace, key, revision(), entry.equals(IndexEntry.COLD_VALUE)))) {
+                listener = null;
+            }
+        }
+        return reader.entry(keyspace, key, revision(), resident, wantsValue);
     }
 
     @Override

@@ -44,6 +44,12 @@ public interface StoredKeys {
     /** Announces point reads of some keys. These may then take less time together. */
     default void expect(List<byte[]> keys) {}
 
+    /**
+     * Tells a listener of each point read that is about to wait for the disk, except for a page of a mapped file. From
+     * then on only one thread may use these keys. Keys that are not those of a snapshot on this node ignore the call.
+     */
+    default void reportMisses(Miss.Listener listener) {}
+
     /** Reads a row. The result has the value if that has at most {@code lengthMax} bytes. */
     @Nullable
     Stored row(byte[] rowKey, int lengthMax, boolean resident);

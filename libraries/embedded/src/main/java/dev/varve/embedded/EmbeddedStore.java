@@ -315,13 +315,29 @@ public final class EmbeddedStore extends Store {
             }
             try (Snapshot now = snapshot()) {
                 Stored stored = StoredKeys.of(now).key(key, -1, false);
-                Head head = Head.of(stored);
-                if (head != null && !head.isChunked()) {
-                    throw WrongType.of(key, head.type());
-                } else if (stored == null) {
+                if (stored == null) {
                     return absent;
                 }
+                requireString(key, stored);
             }
+        }
+    }
+
+    /**
+     * Names the type of a collection in its error.
+     *
+     * @hidden
+     */
+    @Override
+    protected byte @Nullable [] stringOf(Snapshot snapshot, byte[] key, Stored head) {
+        requireString(key, head);
+        return snapshot.get(key);
+    }
+
+    private static void requireString(byte[] key, Stored stored) {
+        Head head = Head.of(stored);
+        if (head != null && !head.isChunked()) {
+            throw WrongType.of(key, head.type());
         }
     }
 

@@ -154,6 +154,7 @@ class EmbeddedStoreTest {
             for (Runnable use : List.<Runnable>of(
                     () -> store.get(KEY),
                     () -> store.get(OTHER),
+                    () -> store.getAll(List.of(LARGE, KEY)),
                     () -> store.valueLength(KEY),
                     () -> store.increment(KEY, 1),
                     () -> store.update(new Update().ifValue(KEY, KEY).delete(KEY)))) {
@@ -288,6 +289,23 @@ class EmbeddedStoreTest {
                         + new String(value, UTF_8).replace("\0", "").length());
             }
             assertThat(seen).isEqualTo(written);
+        }
+    }
+
+    @Test
+    void getAllReturnsWhatGetWouldInTheOrderOfTheKeys() {
+        storeChunked("large", 100_000);
+        try (EmbeddedStore store = open()) {
+            store.stopSweeps();
+            store.put(KEY, bytes("kept"));
+            store.put(OTHER, bytes("brief"), Duration.ofSeconds(1));
+            List<byte[]> keys = List.of(OTHER, LARGE, bytes("missing"), KEY, KEY);
+            byte[] large = store.get(LARGE);
+            assertThat(large).hasSize(100_000);
+            assertThat(store.getAll(keys)).containsExactly(bytes("brief"), large, null, bytes("kept"), bytes("kept"));
+            machine.clock().advance(Duration.ofSeconds(2));
+            assertThat(store.getAll(keys)).containsExactly(null, large, null, bytes("kept"), bytes("kept"));
+            assertThat(store.getAll(List.of())).isEmpty();
         }
     }
 

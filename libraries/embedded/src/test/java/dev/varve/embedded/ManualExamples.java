@@ -5,6 +5,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreOptions;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 
 /** Examples of the documentation, which must compile. {@code ManualExamplesTest} compares their texts. */
 @SuppressWarnings({"UnusedVariable", "unused"})
@@ -15,6 +16,7 @@ final class ManualExamples {
         try (EmbeddedStore store = EmbeddedStore.open(Path.of("data"), StoreOptions.defaults())) {
             store.put(key, value); // on disk when it returns
             byte[] stored = store.get(key); // null if the key does not exist
+            List<byte[]> values = store.getAll(List.of(key, other)); // one snapshot
             store.put(session, user, Duration.ofMinutes(30)); // expires
             long hits = store.increment(page, 1);
             store.update(new Update().ifAbsent(key).put(key, value).delete(other)); // all or nothing

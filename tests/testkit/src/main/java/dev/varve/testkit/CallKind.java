@@ -23,6 +23,7 @@ public enum CallKind {
     UNLOCK(false),
     READ(false),
     READ_RESIDENT(false),
+    READ_AHEAD(false),
     WRITE(true),
     SYNC(true),
     SIZE(false),

@@ -10,12 +10,14 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A file system in memory. Every call can fail, and unsynced data can be lost.
@@ -42,6 +44,7 @@ public final class SimulatedFileSystem implements FileSystem {
     private Consumer<IoCall> watcher = call -> {};
     private long capacityBytes = UNBOUNDED;
     private boolean residentReads = true;
+    private @Nullable SimulatedPageCache pageCache;
     private boolean linksAllowed = true;
     private volatile boolean countsReferences;
     private long freedBytesMax;
@@ -111,6 +114,20 @@ public final class SimulatedFileSystem implements FileSystem {
     public void setResidentReads(boolean resident) {
         synchronized (disk) {
             residentReads = resident;
+        }
+    }
+
+    /** Starts an empty page cache, which only reads and hints fill. Until the first call, files take no hints. */
+    public void dropPageCache() {
+        synchronized (disk) {
+            pageCache = new SimulatedPageCache();
+        }
+    }
+
+    /** Returns how many reads have waited for the device since the last {@link #dropPageCache}. */
+    public long deviceWaits() {
+        synchronized (disk) {
+            return Objects.requireNonNull(pageCache).waits();
         }
     }
 
@@ -403,6 +420,9 @@ public final class SimulatedFileSystem implements FileSystem {
         public int read(ByteBuffer target, long position) throws IOException {
             return call(IoCall.of(CallKind.READ, path, position, target.remaining()), () -> {
                 requireOpen();
+                if (pageCache != null) {
+                    pageCache.read(file, position, target.remaining());
+                }
                 return file.read(target, position);
             });
         }
@@ -411,12 +431,27 @@ public final class SimulatedFileSystem implements FileSystem {
         public boolean readResident(ByteBuffer target, long position) throws IOException {
             return call(IoCall.of(CallKind.READ_RESIDENT, path, position, target.remaining()), () -> {
                 requireOpen();
-                if (!residentReads || file.size() - position < target.remaining()) {
+                if (!residentReads
+                        || file.size() - position < target.remaining()
+                        || (pageCache != null && !pageCache.has(file, position, target.remaining()))) {
                     return false;
                 }
                 file.read(target, position);
                 return true;
             });
+        }
+
+        @Override
+        public boolean readAhead(long position, long bytes) throws IOException {
+            synchronized (disk) {
+                SimulatedPageCache cache = pageCache;
+                return cache != null
+                        && call(IoCall.of(CallKind.READ_AHEAD, path, position, bytes), () -> {
+                            requireOpen();
+                            cache.hint(file, position, bytes);
+                            return true;
+                        });
+            }
         }
 
         @Override

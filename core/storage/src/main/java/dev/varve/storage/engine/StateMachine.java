@@ -31,6 +31,7 @@ import dev.varve.storage.log.GroupCommit;
 import dev.varve.storage.log.IdleMark;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.log.ReadMode;
 import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.SegmentSet;
 import dev.varve.storage.log.ValueSegments;
@@ -75,6 +76,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.function.IntUnaryOperator;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -535,11 +537,41 @@ public final class StateMachine implements Closeable {
             int keyspace, byte[] key, long maxRevision, boolean resident, Predicate<IndexEntry> wantsValue)
             throws IOException {
         try {
-            return visible.read(null, keyspace, key, maxRevision, resident, wantsValue);
+            return visible.read(null, keyspace, key, maxRevision, mode(resident), wantsValue, null);
         } catch (IOException e) {
             readFailed(e);
             throw e;
         }
+    }
+
+    private static ReadMode mode(boolean resident) {
+        return resident ? ReadMode.MEMORY : ReadMode.DEVICE;
+    }
+
+    /**
+     * Like a {@link #read} that may wait, and as quick if all is in memory. But it reads only mapped files from the
+     * device.
+     *
+     * @return {@link IndexEntry#COLD_VALUE} if only the value needs the device; {@link IndexEntry#COLD} if a block
+     *     does, or after an error
+     */
+    public @Nullable IndexEntry tryRead(int keyspace, byte[] key, long maxRevision, Predicate<IndexEntry> wantsValue) {
+        try {
+            return visible.read(null, keyspace, key, maxRevision, ReadMode.MAPPING_OR_MEMORY, wantsValue, null);
+        } catch (IOException _) {
+            return IndexEntry.COLD; // The read that follows reports it.
+        }
+    }
+
+    /**
+     * Brings the blocks of some keys into memory, and the values of the first ones, up to a limit of bytes. Waits for
+     * the device a few times, however many keys there are. See {@link Prefetch}.
+     *
+     * @param lengthMax gives for the index of a key the length up to which its value is wanted; null for no values
+     * @return the number of keys that have what they need; 0 if the system takes no hints
+     */
+    public int prefetch(int keyspace, List<byte[]> keys, long maxRevision, @Nullable IntUnaryOperator lengthMax) {
+        return visible.prefetch(keyspace, keys, maxRevision, lengthMax);
     }
 
     /** Reads keys as of one visible revision. One thread uses it, and closes it soon. */
@@ -561,7 +593,7 @@ public final class StateMachine implements Closeable {
                 throw new IllegalStateException("the reads of revision " + revision() + " have been closed");
             }
             try {
-                return visible.read(view, keyspace, key, Long.MAX_VALUE, resident, wantsValue);
+                return visible.read(view, keyspace, key, Long.MAX_VALUE, mode(resident), wantsValue, null);
             } catch (IOException e) {
                 readFailed(e);
                 throw e;

@@ -5,6 +5,7 @@ import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
+import dev.varve.storage.io.Misses;
 import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.log.ReadMode;
 import dev.varve.storage.versions.LogValueReader;
@@ -25,6 +26,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntUnaryOperator;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -134,6 +136,7 @@ final class VisibleState implements Closeable {
      * <p>The method is long on purpose: the JVM then compiles it once, and not again inside each of its callers.
      *
      * @param held the view to read; null for the current one
+     * @param misses receives the block that the lookup lacks. With it, the result is the entry without a pointed value
      */
     @Nullable
     IndexEntry read(
@@ -141,8 +144,9 @@ final class VisibleState implements Closeable {
             int keyspace,
             byte[] key,
             long maxRevision,
-            boolean resident,
-            Predicate<IndexEntry> wantsValue)
+            ReadMode mode,
+            Predicate<IndexEntry> wantsValue,
+            @Nullable Misses misses)
             throws IOException {
         byte[] indexKey = IndexKey.of(keyspace, key);
         long hash = BloomFilter.hash(indexKey, indexKey.length);
@@ -156,7 +160,13 @@ final class VisibleState implements Closeable {
         View view = held == null ? acquire() : held;
         try {
             if (entry == null || !view.version.equals(seen)) {
-                entry = find(view.version, indexKey, hash, Math.min(maxRevision, view.revision), resident);
+                entry = find(
+                        view.version,
+                        indexKey,
+                        hash,
+                        Math.min(maxRevision, view.revision),
+                        mode != ReadMode.DEVICE,
+                        misses);
                 // The cache takes only results of the visible revision.
                 if (maxRevision >= view.revision && (entry == null || !entry.isCold())) {
                     boolean wanted = entry != null && !entry.isTombstone() && wantsValue.test(entry);
@@ -164,7 +174,10 @@ final class VisibleState implements Closeable {
                 }
             }
             requireKept(maxRevision);
-            return entry == null || entry.isTombstone() ? null : withValue(key, entry, resident, wantsValue);
+            if (entry == null || entry.isTombstone()) {
+                return null;
+            }
+            return misses == null ? withValue(key, entry, mode, wantsValue) : entry;
         } finally {
             if (held == null) {
                 release(view);
@@ -199,7 +212,7 @@ final class VisibleState implements Closeable {
     /** Returns the entry of a key that exists in a view, or null. The key does not become hot. */
     static @Nullable IndexEntry find(View view, byte[] indexKey) throws IOException {
         long hash = BloomFilter.hash(indexKey, indexKey.length);
-        IndexEntry entry = find(view.version, indexKey, hash, view.revision, false);
+        IndexEntry entry = find(view.version, indexKey, hash, view.revision, false, null);
         return entry == null || entry.isTombstone() ? null : entry;
     }
 
@@ -209,7 +222,8 @@ final class VisibleState implements Closeable {
         byte[] indexKey = IndexKey.of(keyspace, key);
         Version version = versions.acquire();
         try {
-            IndexEntry entry = find(version, indexKey, BloomFilter.hash(indexKey, indexKey.length), applied, true);
+            IndexEntry entry =
+                    find(version, indexKey, BloomFilter.hash(indexKey, indexKey.length), applied, true, null);
             return (entry != null && entry.isCold()) ? null : Boolean.valueOf(entry != null && !entry.isTombstone());
         } catch (IOException e) {
             return null; // The next reader of the key reports the damage.
@@ -248,6 +262,20 @@ final class VisibleState implements Closeable {
         keys.prefetch(hashes, hashes.length);
     }
 
+    /** See {@link StateMachine#prefetch}. */
+    int prefetch(int keyspace, List<byte[]> coming, long maxRevision, @Nullable IntUnaryOperator lengthMax) {
+        View view = acquire();
+        try {
+            Prefetch prefetch = new Prefetch(this, view, keyspace, coming, maxRevision);
+            if (!prefetch.loadBlocks()) {
+                return 0;
+            }
+            return lengthMax == null ? coming.size() : prefetch.loadValues(values, lengthMax);
+        } finally {
+            release(view);
+        }
+    }
+
     private void requireKept(long maxRevision) throws IOException {
         if (maxRevision != Long.MAX_VALUE) {
             snapshots.requireKept(maxRevision);
@@ -255,24 +283,28 @@ final class VisibleState implements Closeable {
     }
 
     /** Follows the pointer of an entry if its value is wanted. The caller holds a version that has the entry. */
-    private IndexEntry withValue(byte[] key, IndexEntry entry, boolean resident, Predicate<IndexEntry> wantsValue)
+    private IndexEntry withValue(byte[] key, IndexEntry entry, ReadMode mode, Predicate<IndexEntry> wantsValue)
             throws IOException {
         if (entry.isCold() || entry.value() != null || !wantsValue.test(entry)) {
             return entry;
         }
-        if (resident && entry.valueLength() > RESIDENT_BYTES_MAX) {
+        if (mode == ReadMode.MEMORY && entry.valueLength() > RESIDENT_BYTES_MAX) {
             return IndexEntry.COLD;
         }
-        if (entry.valueLength() >= LOAD_BYTES) {
-            largeValueBytes.add(entry.valueLength());
+        byte[] value = values.read(key, entry, mode);
+        if (value == null) {
+            return mode == ReadMode.MEMORY ? IndexEntry.COLD : IndexEntry.COLD_VALUE;
         }
-        byte[] value = values.read(key, entry, resident ? ReadMode.MEMORY : ReadMode.DEVICE);
-        return value == null ? IndexEntry.COLD : entry.withValue(value);
+        if (value.length >= LOAD_BYTES) {
+            largeValueBytes.add(value.length);
+        }
+        return entry.withValue(value);
     }
 
     private static @Nullable IndexEntry find(
-            Version version, byte[] indexKey, long hash, long maxRevision, boolean resident) throws IOException {
-        IndexEntry entry = newest(version, indexKey, hash, maxRevision, resident);
+            Version version, byte[] indexKey, long hash, long maxRevision, boolean resident, @Nullable Misses misses)
+            throws IOException {
+        IndexEntry entry = newest(version, indexKey, hash, maxRevision, resident, misses);
         RangeCover ranges = version.ranges();
         if (entry == null || ranges.isEmpty() || entry.isCold()) {
             return entry;
@@ -285,12 +317,13 @@ final class VisibleState implements Closeable {
     }
 
     private static @Nullable IndexEntry newest(
-            Version version, byte[] indexKey, long hash, long maxRevision, boolean resident) throws IOException {
+            Version version, byte[] indexKey, long hash, long maxRevision, boolean resident, @Nullable Misses misses)
+            throws IOException {
         IndexEntry entry = version.active().get(indexKey, hash, maxRevision);
         for (int i = 0; entry == null && i < version.frozen().size(); i++) {
             entry = version.frozen().get(i).memtable().get(indexKey, hash, maxRevision);
         }
-        return entry != null ? entry : version.tables().get(indexKey, hash, maxRevision, resident);
+        return entry != null ? entry : version.tables().get(indexKey, hash, maxRevision, resident, misses);
     }
 
     /** Registers the visible revision. */

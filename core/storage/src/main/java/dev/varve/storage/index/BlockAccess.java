@@ -151,12 +151,12 @@ final class BlockAccess {
         return true;
     }
 
-    /** Offset of the data block. */
+    /** Offset of the data block, or of the index block at which a {@linkplain #isCold cold} descent has stopped. */
     long dataOffset() {
         return dataOffset;
     }
 
-    /** Length of the data block, trailer included. */
+    /** Length of that block, trailer included. */
     int dataLength() {
         return dataLength;
     }

@@ -33,6 +33,9 @@ public record IndexEntry(
     /** The result of a lookup in memory that would have to read from the device. */
     public static final IndexEntry COLD = new IndexEntry((byte) 0, 0, 0, 0, 0, null);
 
+    /** Like {@link #COLD}, from a lookup that tells that only the value is missing. */
+    public static final IndexEntry COLD_VALUE = new IndexEntry((byte) 0, 0, 0, 1, 0, null);
+
     /** Creates an entry of a key without a deadline, whose value is not compressed. */
     public IndexEntry(byte kind, long revision, long position, int valueLength, int checksum, byte @Nullable [] value) {
         this(kind, revision, position, valueLength, checksum, value, 0, 0);
@@ -133,7 +136,7 @@ public record IndexEntry(
         return (long) Frames.HEADER_BYTES + Frames.extraBytes(flags()) + keyLength + storedLength;
     }
 
-    /** True for {@link #COLD}. */
+    /** True for {@link #COLD} and {@link #COLD_VALUE}. */
     public boolean isCold() {
         return kind == 0;
     }

@@ -11,6 +11,7 @@ import dev.varve.storage.format.TableFooter;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.io.FileCache;
 import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.Misses;
 import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.SegmentSet;
@@ -291,6 +292,11 @@ public final class TableReader implements Closeable {
         throw index.damagedEntry("a block handle points outside the table");
     }
 
+    /** Like {@link #get(byte[], long, long, boolean, Misses)}, and notes no miss. */
+    public @Nullable IndexEntry get(byte[] indexKey, long hash, long maxRevision, boolean resident) throws IOException {
+        return get(indexKey, hash, maxRevision, resident, null);
+    }
+
     /**
      * The newest entry of a key whose revision is at most {@code maxRevision}.
      *
@@ -298,10 +304,13 @@ public final class TableReader implements Closeable {
      *
      * @param hash {@link BloomFilter#hash} of the index key
      * @param resident true to read only from memory
+     * @param misses receives the block that is not in memory, if its place is known
      * @return the entry; null if there is none; {@link IndexEntry#COLD} if {@code resident} is set and a block is not
      *     in memory
      */
-    public @Nullable IndexEntry get(byte[] indexKey, long hash, long maxRevision, boolean resident) throws IOException {
+    public @Nullable IndexEntry get(
+            byte[] indexKey, long hash, long maxRevision, boolean resident, @Nullable Misses misses)
+            throws IOException {
         if (maxRevision < info.minRevision() || !hasInRange(indexKey)) {
             return null;
         }
@@ -315,12 +324,12 @@ public final class TableReader implements Closeable {
         BlockAccess access = cache.access().take();
         try {
             if (!access.descend(table, indexKey, indexKey.length, resident)) {
-                return access.isCold() ? IndexEntry.COLD : null;
+                return access.isCold() ? missed(table, access, misses) : null;
             }
             long offset = access.dataOffset();
             while (true) {
                 if (!access.open(table.blocks(), offset, access.dataLength(), resident)) {
-                    return IndexEntry.COLD;
+                    return missed(table, access, misses);
                 }
                 try {
                     IndexEntry entry = null;
@@ -352,6 +361,13 @@ public final class TableReader implements Closeable {
         } finally {
             cache.access().giveBack(access);
         }
+    }
+
+    private static IndexEntry missed(OpenTable table, BlockAccess access, @Nullable Misses misses) {
+        if (misses != null) {
+            misses.add(table.blocks().file(), access.dataOffset(), access.dataLength());
+        }
+        return IndexEntry.COLD;
     }
 
     private boolean hasInRange(byte[] indexKey) {

@@ -248,11 +248,8 @@ public final class CachedFile implements StoreFile {
     }
 
     @Override
-    public void readAhead(long position, long bytes) throws IOException {
-        var _ = call(opened -> {
-            opened.readAhead(position, bytes);
-            return true;
-        });
+    public boolean readAhead(long position, long bytes) throws IOException {
+        return call(opened -> opened.readAhead(position, bytes));
     }
 
     @Override

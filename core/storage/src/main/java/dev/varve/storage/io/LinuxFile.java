@@ -124,10 +124,11 @@ final class LinuxFile implements StoreFile {
     }
 
     @Override
-    public void readAhead(long position, long bytes) throws IOException {
+    public boolean readAhead(long position, long bytes) throws IOException {
         begin();
         try {
             calls.adviseWillNeed(descriptor, position, bytes);
+            return true;
         } finally {
             end();
         }

@@ -41,9 +41,13 @@ public interface StoreFile extends Closeable {
 
     /**
      * Hint: these bytes will be read soon. The system may start to read them; the caller does not wait. They may lie
-     * beyond the end of the file. Has no effect where the system does not support it.
+     * beyond the end of the file.
+     *
+     * @return false if the system takes no such hints
      */
-    default void readAhead(long position, long bytes) throws IOException {}
+    default boolean readAhead(long position, long bytes) throws IOException {
+        return false;
+    }
 
     /**
      * Reads a small piece through a mapping. This needs no system call if the operating system has the bytes in memory;

@@ -150,7 +150,7 @@ public final class FrameReader {
             return false;
         }
         ByteBuffer bytes = ByteBuffer.wrap(target, 0, length);
-        if (reach == ReadMode.MEMORY) {
+        if (reach != ReadMode.DEVICE) {
             return segment.file().readResident(bytes, offset);
         } else if (segment.read(bytes, offset) < length) {
             throw damaged(segment, offset, "the file ends within a value");

@@ -6,6 +6,8 @@ public enum ReadMode {
     MEMORY,
     /** Only mapped bytes. A page that is not in memory waits for the device. */
     MAPPING,
+    /** Mapped bytes, or else those in memory. It makes as many system calls as {@link #DEVICE}. */
+    MAPPING_OR_MEMORY,
     /** Any bytes, also from the device. */
     DEVICE
 }

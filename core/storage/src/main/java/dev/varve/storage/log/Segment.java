@@ -6,6 +6,7 @@ import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.CachedFile;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.Misses;
 import dev.varve.storage.io.StoreFile;
 import java.io.Closeable;
 import java.io.IOException;
@@ -249,6 +250,11 @@ public final class Segment implements Closeable {
         } catch (IOException e) {
             // This is only a hint. A later read reports the failure.
         }
+    }
+
+    /** Notes some bytes that will be read soon. */
+    public void addTo(Misses misses, int offset, long bytes) {
+        misses.add(file, offset, bytes);
     }
 
     /** Checks that a frame of this length fits at this offset. */

@@ -92,7 +92,7 @@ final class Overwriting {
         for (byte[] key : sample.keys()) {
             try {
                 IndexEntry hidden =
-                        tables.get(key, BloomFilter.hash(key, key.length), Long.MAX_VALUE, /* resident= */ false);
+                        tables.get(key, BloomFilter.hash(key, key.length), Long.MAX_VALUE, /* resident= */ false, null);
                 sampled += hidden == null || hidden.isTombstone() ? 0 : hidden.frameBytes(key.length);
             } catch (IOException e) {
                 // Reads and merges of the table report the failure.

@@ -12,6 +12,7 @@ import dev.varve.storage.index.LevelCursor;
 import dev.varve.storage.index.MergingCursor;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
+import dev.varve.storage.io.Misses;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -297,16 +298,17 @@ public record Levels(List<List<TableReader>> levels) {
 
     /** Like {@link TableReader#get}, for all tables. */
     @Nullable
-    public IndexEntry get(byte[] indexKey, long hash, long maxRevision, boolean resident) throws IOException {
+    public IndexEntry get(byte[] indexKey, long hash, long maxRevision, boolean resident, @Nullable Misses misses)
+            throws IOException {
         for (TableReader table : levels.getFirst()) {
-            IndexEntry entry = table.get(indexKey, hash, maxRevision, resident);
+            IndexEntry entry = table.get(indexKey, hash, maxRevision, resident, misses);
             if (entry != null) {
                 return entry;
             }
         }
         for (int level = 1; level < levels.size(); level++) {
             TableReader table = LevelCursor.candidate(levels.get(level), indexKey);
-            IndexEntry entry = table == null ? null : table.get(indexKey, hash, maxRevision, resident);
+            IndexEntry entry = table == null ? null : table.get(indexKey, hash, maxRevision, resident, misses);
             if (entry != null) {
                 return entry;
             }

@@ -3,6 +3,7 @@ package dev.varve.storage.versions;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.io.Misses;
 import dev.varve.storage.io.ObjectPool;
 import dev.varve.storage.log.FrameReader;
 import dev.varve.storage.log.LogPosition;
@@ -79,6 +80,11 @@ public final class LogValueReader {
         } finally {
             READERS.giveBack(reader);
         }
+    }
+
+    /** Notes the frame that an entry points to. */
+    public void addTo(Misses misses, byte[] key, IndexEntry entry) throws CorruptionException {
+        segment(entry).addTo(misses, LogPosition.offset(entry.position()), entry.frameBytes(key.length));
     }
 
     /** The segment that an entry points to. */

@@ -66,6 +66,9 @@ public final class RangeReader implements Closeable {
     /** Number of entries of the chunk that have been returned. */
     private int given;
 
+    /** Number of entries of the chunk whose values were prefetched, or passed. */
+    private int prefetched;
+
     /** Number of entries in all chunks. */
     private long read;
 
@@ -232,6 +235,20 @@ public final class RangeReader implements Closeable {
         return given < chunk.size() || exhausted;
     }
 
+    /** True if the value of the current entry was not prefetched, and further entries were read already. */
+    public boolean mayPrefetch() {
+        return given > prefetched && given < chunk.size();
+    }
+
+    /** Returns the keys of the current and the next entries, and counts their values as prefetched. */
+    public List<byte[]> keysToPrefetch(int countMax) {
+        prefetched = Math.min(chunk.size(), given - 1 + countMax);
+        return chunk.subList(given - 1, prefetched).stream()
+                .filter(item -> !item.isFetched())
+                .map(RangeItem::key)
+                .toList();
+    }
+
     /** The revision that this reader sees. */
     public long revision() {
         return revision;
@@ -246,6 +263,7 @@ public final class RangeReader implements Closeable {
     private int fill(boolean sparing) throws IOException {
         chunk.clear();
         given = 0;
+        prefetched = 0;
         byte[] fromStart = start;
         byte[] fromEnd = end;
         Version version = versions.acquire();

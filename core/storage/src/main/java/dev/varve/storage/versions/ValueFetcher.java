@@ -1,6 +1,7 @@
 package dev.varve.storage.versions;
 
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.io.Misses;
 import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.ReadMode;
@@ -13,8 +14,8 @@ import java.util.concurrent.atomic.LongAdder;
 
 /**
  * Fetches the values of many entries. Memory-mapped values are copied one after another. The others are sorted by
- * position, and neighbours are read together as a run. First the fetcher reads the runs that are in the page cache,
- * which also makes the system start to read the others. Then it reads the others in parallel ({@link ReadThreads}).
+ * position, and neighbours are read together as a run. First the fetcher reads the runs that are in the page cache.
+ * Then it hints all others, and reads them. Where the system takes no hints, {@link ReadThreads} read them in parallel.
  * Thread-safe.
  */
 public final class ValueFetcher implements RangeReader.Values {
@@ -52,16 +53,27 @@ public final class ValueFetcher implements RangeReader.Values {
             }
         }
         fetchedBytes.add(bytes);
-        List<Runnable> tasks = new ArrayList<>();
+        List<Run> missed = new ArrayList<>();
         for (Run run : runs(cold)) {
             if (!tryRead(run)) {
-                tasks.add(() -> read(run));
+                missed.add(run);
             }
         }
-        if (!tasks.isEmpty()) {
-            threads.run(tasks);
+        if (missed.size() < 2 || hint(missed)) {
+            for (int i = missed.size() - 1; i >= 0; i--) { // The others arrive during the wait for the last one.
+                read(missed.get(i));
+            }
+        } else {
+            threads.run(missed.stream().<Runnable>map(run -> () -> read(run)).toList());
         }
         return cold.isEmpty();
+    }
+
+    /** The size of a chunk limits the hints. */
+    private static boolean hint(List<Run> runs) {
+        Misses misses = new Misses();
+        runs.forEach(run -> run.segment.addTo(misses, run.from, run.to - run.from));
+        return misses.hint();
     }
 
     /** The size of all values that were fetched so far. */

@@ -102,7 +102,7 @@ class LevelsTest {
 
     private static long revision(Levels levels, String key, long maxRevision) throws IOException {
         byte[] indexKey = key(key);
-        IndexEntry entry = levels.get(indexKey, BloomFilter.hash(indexKey, indexKey.length), maxRevision, false);
+        IndexEntry entry = levels.get(indexKey, BloomFilter.hash(indexKey, indexKey.length), maxRevision, false, null);
         return entry == null ? 0 : entry.revision();
     }
 

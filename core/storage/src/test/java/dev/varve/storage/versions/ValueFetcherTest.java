@@ -145,6 +145,9 @@ class ValueFetcherTest {
                     if ((call.equals("readMapped") && !mapped) || (call.equals("readResident") && !resident)) {
                         return false;
                     }
+                    if (call.equals("readAhead") && meet) {
+                        return false;
+                    }
                     if (call.equals("readResident")) {
                         return resident((ByteBuffer) args[0], file, (long) args[1]);
                     }
@@ -214,7 +217,7 @@ class ValueFetcherTest {
     }
 
     @Test
-    void whatLiesFarApartIsReadApartAndAtTheSameTime() throws Exception {
+    void withoutHintsWhatLiesFarApartIsReadByThreadsAtTheSameTime() throws Exception {
         write(60, 1000, false);
         meet = true;
         fetcher.fetch(new ArrayList<>(List.of(items.get(50), items.get(0))));
