@@ -174,7 +174,7 @@ public final class PendingCommand implements WriteCallback {
 
     // ---- Written by the Overlay ----
 
-    /** Whether the command is queued on its keys. Threads that prefetch keys read it without the lock. */
+    /** Whether the command is queued on its keys. Its slow run reads it without the lock. */
     volatile boolean waiting;
 
     /** The keys on which the command is queued; empty if it is not waiting. */

@@ -16,6 +16,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.Order;
+import dev.varve.storage.ReadBatch;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
@@ -100,6 +101,9 @@ final class PriorState extends RunMemory {
 
     /** The applied keys and rows. */
     private final StoredKeys applied;
+
+    /** The same keys for reads that wait for the disk; null before the first one. */
+    private @Nullable StoredKeys prefetching;
 
     /** How many keys the command names; -1 until that matters. */
     private int namedKeys = -1;
@@ -257,7 +261,7 @@ final class PriorState extends RunMemory {
         if (found != null && found.isCold()) {
             needDisk(key);
             beforeDisk();
-            found = applied.find(key.key, false);
+            found = keysOnDisk(applied).find(key.key, false);
             afterDisk();
         }
         set(key, found);
@@ -585,7 +589,7 @@ final class PriorState extends RunMemory {
             count(key, keeps);
             beforeArray(keeps ? 0 : key.length);
             beforeDisk();
-            found = keysWith(key).key(key.key, Integer.MAX_VALUE, false);
+            found = keysOnDisk(keysWith(key)).key(key.key, Integer.MAX_VALUE, false);
             afterDisk();
         }
         return Objects.requireNonNull(Objects.requireNonNull(found).value());
@@ -682,6 +686,25 @@ final class PriorState extends RunMemory {
         return foreign != null && foreign.isCopied(key);
     }
 
+    @Override
+    public StoredKeys onDisk(StoredKeys stored) {
+        if (!stored.equals(applied)) {
+            return stored;
+        }
+        if (prefetching == null) {
+            prefetching = state.keys(new NamedReads(command.command.conditions(), command.command.operations()));
+        }
+        return prefetching;
+    }
+
+    /** Like {@link #onDisk}, for the read of a key. A single one has nothing to prefetch. */
+    private StoredKeys keysOnDisk(StoredKeys stored) {
+        boolean isLone = prefetching == null
+                && stored.equals(applied)
+                && command.command.keys().size() < 2;
+        return isLone ? stored : onDisk(stored);
+    }
+
     private StoredKeys keysWith(Key key) {
         return foreign != null && key.isRemote ? foreign.keys() : applied;
     }
@@ -732,6 +755,13 @@ final class PriorState extends RunMemory {
     /** Walks the committed keys of such a part, which the run has {@linkplain #claim claimed}. */
     StoredCursor scan(KeyRange part) {
         return foreign == null ? state.keys().keys(part, Order.ASCENDING, false) : foreign.scan(part, state.keys());
+    }
+
+    @Override
+    public void willShow(List<byte[]> names, int lengthMax) {
+        if (slow) {
+            prefetching = state.keys(new ReadBatch(names, _ -> lengthMax));
+        }
     }
 
     @Override

@@ -35,8 +35,8 @@ abstract class RunBudget implements RunState {
         @Nullable
         PendingCommand lastWriteIn(RangeSet ranges);
 
-        /** Called when a slow run reads a key from disk, and whether that is its first one. */
-        void readsDisk(PendingCommand command, boolean first);
+        /** Called when a slow run reads a key from disk. */
+        void readsDisk();
 
         /** Called now and then by a slow run that computes, reads or writes pieces; see {@link Progress}. */
         void progressed(PendingCommand command, long nowNanos);
@@ -69,7 +69,6 @@ abstract class RunBudget implements RunState {
     final Host host;
     final boolean slow;
     private long stepsLeft;
-    private boolean readDisk;
 
     private long diskNanos;
     private long diskSinceNanos;
@@ -125,8 +124,7 @@ abstract class RunBudget implements RunState {
         if (!slow) {
             throw stop(Wait.DISK);
         }
-        host.readsDisk(command, !readDisk);
-        readDisk = true;
+        host.readsDisk();
     }
 
     @Override

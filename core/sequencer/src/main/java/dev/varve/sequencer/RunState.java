@@ -23,6 +23,9 @@ public interface RunState extends ReadCosts {
     /** Returns the time by which the run judges deadlines. */
     long nowMicros();
 
+    /** Names the keys that the run will {@link #show}, so that their reads of the disk start together. */
+    void willShow(List<byte[]> keys, int lengthMax);
+
     /**
      * Returns a key for the lock of another node, and lets it expire if its deadline has passed. The result is null if
      * the key is absent, and {@link Stored#COLD} if it cannot be read.

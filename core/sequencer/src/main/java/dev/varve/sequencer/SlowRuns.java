@@ -284,10 +284,7 @@ final class SlowRuns implements RunBudget.Host {
     }
 
     @Override
-    public void readsDisk(PendingCommand command, boolean first) {
+    public void readsDisk() {
         coldReads.incrementAndGet();
-        if (first) {
-            Prefetch.start(command, state, pool);
-        }
     }
 }

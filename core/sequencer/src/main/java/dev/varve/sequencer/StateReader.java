@@ -11,6 +11,7 @@ import dev.varve.storage.EarlyKeys;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
+import dev.varve.storage.Miss;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
@@ -39,7 +40,12 @@ public interface StateReader {
     /** Returns the keys and rows as of now. None of them is hidden because it has expired. */
     StoredKeys keys();
 
-    /** Returns a new reader like {@link #keys} that can look keys up early, or null if there is none. */
+    /** Returns a reader like {@link #keys()} for one thread, which {@linkplain StoredKeys#reportMisses reports}. */
+    default StoredKeys keys(Miss.Listener listener) {
+        return keys();
+    }
+
+    /** Returns a new reader like {@link #keys()} that can look keys up early, or null if there is none. */
     default @Nullable EarlyKeys earlyKeys() {
         return null;
     }

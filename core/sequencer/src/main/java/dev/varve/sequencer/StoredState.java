@@ -16,6 +16,7 @@ import dev.varve.storage.EarlyKeys;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
+import dev.varve.storage.Miss;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreReader;
@@ -92,6 +93,11 @@ public final class StoredState implements StateReader {
     @Override
     public StoredKeys keys() {
         return reader.newest();
+    }
+
+    @Override
+    public StoredKeys keys(Miss.Listener listener) {
+        return reader.newest(listener);
     }
 
     @Override

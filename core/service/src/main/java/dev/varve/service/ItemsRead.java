@@ -49,6 +49,7 @@ public final class ItemsRead extends StagedRead {
         reading.caller.current().require(Permission.READ, key);
         reading.noteRead(key);
         StoredKeys keys = keys(snapshot);
+        keys.reportMisses(this);
         Stored stored = keys.key(key, -1, false);
         reading.requireSettled(key, stored == null);
         if (stored == null) {

@@ -70,6 +70,9 @@ public final class OperationsRead extends StagedRead {
     @Override
     void attemptOnDisk(@Nullable Snapshot snapshot) {
         StoredKeys keys = spanning == null ? keys(snapshot) : spanning.keys();
+        if (!isOneKey()) {
+            keys.reportMisses(this);
+        }
         if (!isMeasured) {
             long bytes = valueBytes(keys);
             isMeasured = true;
@@ -110,6 +113,11 @@ public final class OperationsRead extends StagedRead {
     @Override
     boolean needsSnapshot() {
         return spanning == null && (super.needsSnapshot() || !isOneKey());
+    }
+
+    @Override
+    List<Operation> operations() {
+        return operations;
     }
 
     @Override

@@ -2,9 +2,13 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.sequencer.NamedReads;
+import dev.varve.sequencer.operations.Operation;
+import dev.varve.storage.Miss;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredKeys;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,14 +18,15 @@ import org.jspecify.annotations.Nullable;
  * <ol>
  *   <li>The <b>cache stage</b> makes an attempt on the thread of the request, and never waits. Most reads end there.
  *   <li>The <b>disk stage</b> makes an attempt on the {@link ReadPool}. With a snapshot it also sees which keys have
- *       expired, and gets damaged entries from another replica.
+ *       expired, and gets damaged entries from another replica. At a miss it prefetches the next keys or rows
+ *       ({@link NamedReads}).
  *   <li>The <b>wait stage</b> gets what an attempt has lacked, and then returns to one of the other two. It holds no
  *       snapshot and no thread.
  * </ol>
  *
  * <p>One thread at a time.
  */
-public abstract sealed class StagedRead permits ValueRead, OperationsRead, ItemsRead {
+public abstract sealed class StagedRead implements Miss.Listener permits ValueRead, OperationsRead, ItemsRead {
 
     final Reading reading;
 
@@ -29,6 +34,9 @@ public abstract sealed class StagedRead permits ValueRead, OperationsRead, Items
     private long reservedBytes;
 
     private boolean needsSnapshot;
+
+    /** Null until the present attempt on disk has missed. */
+    private @Nullable NamedReads named;
 
     StagedRead(Reading reading) {
         this.reading = reading;
@@ -71,6 +79,8 @@ public abstract sealed class StagedRead permits ValueRead, OperationsRead, Items
             } catch (StoreException e) {
                 ReadStop stop = stopFor(e, needsSnapshot);
                 return () -> Reading.guarded(reading, () -> waitStage(stop, false));
+            } finally {
+                named = null;
             }
         });
     }
@@ -121,6 +131,11 @@ public abstract sealed class StagedRead permits ValueRead, OperationsRead, Items
         reading.pool.run(reading.caller.tenant(), reading, step);
     }
 
+    /** Returns the operations whose keys and rows an attempt reads. */
+    List<Operation> operations() {
+        return List.of();
+    }
+
     /** Goes on after a stop at a key that is prepared, or that belongs to another shard. */
     void afterLockedKey(byte @Nullable [] key) {
         reading.afterPrepared(requireNonNull(key), this::cacheStage);
@@ -136,6 +151,13 @@ public abstract sealed class StagedRead permits ValueRead, OperationsRead, Items
     /** Returns the keys of an attempt on disk. */
     final StoredKeys keys(@Nullable Snapshot snapshot) {
         return snapshot == null ? reading.store.reader().newest() : reading.replica.keys(snapshot);
+    }
+
+    /** An attempt with several reads lets its keys {@linkplain StoredKeys#reportMisses report} here. */
+    @Override
+    public final boolean missed(Miss miss) {
+        named = named == null ? new NamedReads(List.of(), operations()) : named;
+        return named.missed(miss);
     }
 
     final boolean hasMemory(long bytes) {

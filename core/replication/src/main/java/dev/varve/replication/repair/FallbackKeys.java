@@ -4,6 +4,7 @@ import dev.varve.replication.repair.PeerRows.Fetched;
 import dev.varve.replication.repair.PeerRows.Page;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Miss;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
@@ -81,6 +82,11 @@ public final class FallbackKeys implements StoredKeys {
             requireDamage(e);
             return resident ? Stored.COLD : fetch(Frames.USER, key, -1, e);
         }
+    }
+
+    @Override
+    public void reportMisses(Miss.Listener listener) {
+        local.reportMisses(listener);
     }
 
     @Override

@@ -193,6 +193,17 @@ public final class Head {
         return stored.length;
     }
 
+    /** Returns the suffixes of the listed rows whose values lie outside the head. The large form lists none. */
+    public List<byte[]> outerSuffixes() {
+        List<Entry> listed = entries();
+        return listed == null
+                ? List.of()
+                : listed.stream()
+                        .filter(entry -> entry.value() == null)
+                        .map(Entry::suffix)
+                        .toList();
+    }
+
     /** Returns a new list of the rows in the order of insertion, or null in the large form. */
     @Nullable
     List<Entry> entries() {

@@ -1,5 +1,7 @@
 package dev.varve.sequencer.collections;
 
+import dev.varve.storage.StoredKeys;
+
 /** Accounts for the reads of one operation. Any method may stop the operation by an {@link Error}. */
 public interface ReadCosts {
 
@@ -17,6 +19,11 @@ public interface ReadCosts {
 
     /** Called before a read that may wait for the disk. */
     default void beforeDisk() {}
+
+    /** Returns the keys for that read, which may prefetch for the next ones. */
+    default StoredKeys onDisk(StoredKeys keys) {
+        return keys;
+    }
 
     /** Called after that read. */
     default void afterDisk() {}

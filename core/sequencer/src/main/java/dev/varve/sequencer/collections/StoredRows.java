@@ -50,7 +50,7 @@ public record StoredRows(StoredKeys keys, ReadCosts costs, boolean scansInMemory
 
     private @Nullable Stored fromDisk(byte[] rowKey, int lengthMax) {
         costs.beforeDisk();
-        Stored row = keys.row(rowKey, lengthMax, false);
+        Stored row = costs.onDisk(keys).row(rowKey, lengthMax, false);
         costs.afterDisk();
         return row;
     }

@@ -31,7 +31,10 @@ public interface Operation {
         return keys();
     }
 
-    /** Returns the suffixes of rows that the operation will look up in its only key, so that this is done early. */
+    /**
+     * Returns the suffixes of rows that the operation will look up in its only key, so that this is done early, and
+     * together. The list should compute its elements, since a caller may ask for all and use a few.
+     */
     default List<byte[]> suffixes(int countMax) {
         return List.of();
     }

@@ -22,8 +22,8 @@ final class GeoCommands {
         Keys mayStore = Keys.FIRST.foundBy(GeoSearch::keys);
         return new Family("geo")
                 .write("geoadd", -5, Keys.FIRST, GeoCommands::geoadd, DENY_OOM)
-                .read("geopos", -2, Keys.FIRST, GeoCommands::geopos)
-                .read("geohash", -2, Keys.FIRST, GeoCommands::geohash)
+                .read("geopos", -2, Keys.FIRST, MemberFunction.ofNames(GeoCommands::geopos))
+                .read("geohash", -2, Keys.FIRST, MemberFunction.ofNames(GeoCommands::geohash))
                 .read("geodist", -4, Keys.FIRST, GeoCommands::geodist)
                 .read("geosearch", -7, Keys.FIRST, GeoSearch.of(Form.OPTIONS, false))
                 .write("geosearchstore", -8, Keys.FIRST_TWO.changingFirst(), GeoSearch.of(Form.OPTIONS, true), DENY_OOM)

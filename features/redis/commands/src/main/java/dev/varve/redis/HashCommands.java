@@ -31,11 +31,11 @@ final class HashCommands {
                         Keys.FIRST,
                         ofNames((call, out) -> Members.remove(call, out, KeyType.HASH, KeyEvent.HDEL)),
                         FAST)
-                .read("hget", 3, Keys.FIRST, (call, out) -> write(out, hash(call), call.bytes(2)), FAST)
-                .read("hmget", -3, Keys.FIRST, HashCommands::hmget, FAST)
-                .read("hexists", 3, Keys.FIRST, (call, out) -> Members.contains(call, out, KeyType.HASH), FAST)
+                .read("hget", 3, Keys.FIRST, ofNames((call, out) -> write(out, hash(call), call.bytes(2))), FAST)
+                .read("hmget", -3, Keys.FIRST, ofNames(HashCommands::hmget), FAST)
+                .read("hexists", 3, Keys.FIRST, ofNames((call, out) -> Members.contains(call, out, KeyType.HASH)), FAST)
                 .read("hlen", 2, Keys.FIRST, (call, out) -> Members.size(call, out, KeyType.HASH), FAST)
-                .read("hstrlen", 3, Keys.FIRST, HashCommands::hstrlen, FAST)
+                .read("hstrlen", 3, Keys.FIRST, ofNames(HashCommands::hstrlen), FAST)
                 .read("hgetall", 2, Keys.FIRST, (call, out) -> all(call, out, true, true))
                 .read("hkeys", 2, Keys.FIRST, (call, out) -> all(call, out, true, false))
                 .read("hvals", 2, Keys.FIRST, (call, out) -> all(call, out, false, true))

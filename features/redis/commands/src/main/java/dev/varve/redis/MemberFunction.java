@@ -1,8 +1,9 @@
 package dev.varve.redis;
 
 import dev.varve.redis.types.Names;
-import java.util.ArrayList;
+import java.util.AbstractList;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * The function of a command that looks up the members or fields that it names, in its only key.
@@ -27,16 +28,25 @@ record MemberFunction(RedisCommand.Function function, int after, int step) imple
         return new MemberFunction(function, 0, 2);
     }
 
-    /** Returns the suffixes of the rows of the last names, in their order. Leaves out long names, which take time. */
+    /**
+     * Returns a view of the suffixes of the rows of the last names, in their order. The digest of a long name takes
+     * time, so the suffix of no row stands for it.
+     */
     List<byte[]> suffixes(Arguments arguments, int countMax) {
-        List<byte[]> suffixes = new ArrayList<>(1);
         int last = arguments.size() - 1 - after;
-        for (int i = last; i > 1 && i > last - (long) step * countMax; i -= step) {
-            if (!Names.isLong(arguments.bytes(i))) {
-                suffixes.add(Names.suffix(arguments.bytes(i)));
+        int count = Math.clamp(Math.ceilDiv(last - 1, step), 0, countMax);
+        return new AbstractList<>() {
+            @Override
+            public byte[] get(int index) {
+                byte[] name = arguments.bytes(last - step * (count - 1 - Objects.checkIndex(index, count)));
+                return Names.isLong(name) ? new byte[0] : Names.suffix(name);
             }
-        }
-        return suffixes.reversed();
+
+            @Override
+            public int size() {
+                return count;
+            }
+        };
     }
 
     @Override

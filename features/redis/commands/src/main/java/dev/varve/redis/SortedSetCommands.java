@@ -55,8 +55,13 @@ final class SortedSetCommands {
                 .write("zmpop", -4, Keys.NONE.andCounted(1), (call, out) -> popMany(call, out, false), TAKES)
                 .write("bzmpop", -5, Keys.NONE.andCounted(2), (call, out) -> popMany(call, out, true), BLOCKING, TAKES)
                 .read("zcard", 2, Keys.FIRST, (call, out) -> Members.size(call, out, KeyType.ZSET), FAST)
-                .read("zscore", 3, Keys.FIRST, (call, out) -> write(out, score(set(call, 1), call.bytes(2))), FAST)
-                .read("zmscore", -3, Keys.FIRST, SortedSetCommands::zmscore, FAST)
+                .read(
+                        "zscore",
+                        3,
+                        Keys.FIRST,
+                        ofNames((call, out) -> write(out, score(set(call, 1), call.bytes(2)))),
+                        FAST)
+                .read("zmscore", -3, Keys.FIRST, ofNames(SortedSetCommands::zmscore), FAST)
                 .read("zrank", -3, Keys.FIRST, (call, out) -> rank(call, out, FIRST), FAST)
                 .read("zrevrank", -3, Keys.FIRST, (call, out) -> rank(call, out, LAST), FAST)
                 .read("zrandmember", -2, Keys.FIRST, SortedSetCommands::zrandmember)

@@ -10,6 +10,7 @@ import dev.varve.service.SpanningKeys;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.shardserver.reads.ShardSnapshot.Local;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Miss;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
@@ -48,6 +49,8 @@ final class GatheredKeys implements SpanningKeys, AutoCloseable {
     /** Where the rows of a key are read; empty for another node. */
     private final Map<byte[], Optional<Local>> sources = new TreeMap<>(Arrays::compareUnsigned);
 
+    private Miss.Listener listener = _ -> false;
+
     /** @param shown the keys at the moment of the read */
     GatheredKeys(ShardReads reads, StoredKeys shown) {
         this.reads = reads;
@@ -83,6 +86,12 @@ final class GatheredKeys implements SpanningKeys, AutoCloseable {
             return deadlineMicros <= locked.lockedMicros.applyAsLong(key);
         }
         throw new FetchedKeys.NeedsLocks();
+    }
+
+    @Override
+    public void reportMisses(Miss.Listener next) {
+        listener = next;
+        shown.reportMisses(next);
     }
 
     @Override
@@ -153,6 +162,7 @@ final class GatheredKeys implements SpanningKeys, AutoCloseable {
         holds.add(hold);
         Snapshot snapshot = replica.overdue().snapshot(replica.store(), Consistency.LINEARIZABLE);
         opened.addFirst(new Local(replica, snapshot, 0));
+        opened.getFirst().keys().reportMisses(listener);
         return Optional.of(opened.getFirst());
     }
 

@@ -7,6 +7,7 @@ import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.protocol.RemoteKeys;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Miss;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
@@ -135,6 +136,11 @@ final class LockedKeys implements StoredKeys {
     public @Nullable Stored find(byte[] key, boolean resident) {
         Stored found = shown(key);
         return found == null ? null : found.isCold() ? snapshots.find(key, resident) : RemoteKeys.withoutValue(found);
+    }
+
+    @Override
+    public void reportMisses(Miss.Listener listener) {
+        snapshots.reportMisses(listener);
     }
 
     @Override

@@ -13,6 +13,8 @@ import dev.varve.sharding.protocol.TwoRounds.Shown;
 import dev.varve.sharding.protocol.TwoRounds.Wanted;
 import dev.varve.shardserver.reads.ShardSnapshot.Use;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Miss;
+import dev.varve.storage.ReadBatch;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoredKeys;
@@ -182,6 +184,7 @@ final class ShardHandlers {
             Shown shown;
             try (Snapshot snapshot = reading.snapshot()) {
                 StoredKeys all = reading.replica.keys(snapshot);
+                all.reportMisses(miss -> prefetch(all, keys, bytesMax, miss));
                 shown = reading.recentWrites()
                         .show(keys, bytesMax, snapshot.revision(), key -> all.key(key.key(), key.lengthMax(), false));
             }
@@ -194,6 +197,15 @@ final class ShardHandlers {
         } finally {
             free.run();
         }
+    }
+
+    /** Makes the batch at the first miss, and lets it handle the later ones too. */
+    private static boolean prefetch(StoredKeys all, List<Wanted> keys, int bytesMax, Miss miss) {
+        ReadBatch batch = new ReadBatch(
+                keys.stream().map(Wanted::key).toList(),
+                index -> Math.min(bytesMax, keys.get(index).lengthMax()));
+        all.reportMisses(batch);
+        return batch.missed(miss);
     }
 
     static void roundTwo(RoutedReading reading, KeyRange hull, List<byte[]> keys, Mark mark, Consumer<Boolean> done) {

@@ -5,6 +5,7 @@ import dev.varve.replication.rpc.Leases;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.service.ReadPool;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Miss;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
@@ -111,6 +112,11 @@ final class ShardSnapshots implements StoredKeys, AutoCloseable {
     @Override
     public @Nullable Stored find(byte[] key, boolean resident) {
         return with(key).keys().find(key, resident);
+    }
+
+    @Override
+    public synchronized void reportMisses(Miss.Listener listener) {
+        snapshots.values().forEach(snapshot -> snapshot.keys().reportMisses(listener));
     }
 
     @Override

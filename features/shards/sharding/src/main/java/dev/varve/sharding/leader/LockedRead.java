@@ -94,6 +94,7 @@ final class LockedRead implements Operation, Role {
             BitSet indexed = new BitSet();
             long bytes = 0;
             long dueMicros = ranges.isEmpty() ? Long.MAX_VALUE : run.passTimeOfFields(null);
+            run.willShow(keys, ShardReply.SHORT_BYTES);
             for (byte[] key : keys) {
                 int lengthMax = bytes < replyBytes(view) ? ShardReply.SHORT_BYTES : -1;
                 Stored found = run.show(key, lengthMax);
@@ -136,7 +137,7 @@ final class LockedRead implements Operation, Role {
     private static Stored withValue(StateReader state, RunState run, byte[] key, Stored found) {
         run.needThread();
         try {
-            return Objects.requireNonNullElse(state.keys().key(key, ShardReply.SHORT_BYTES, false), found);
+            return Objects.requireNonNullElse(run.onDisk(state.keys()).key(key, ShardReply.SHORT_BYTES, false), found);
         } catch (StoreException e) {
             return found; // A run that needs the value learns of the damage.
         }
