@@ -1,6 +1,7 @@
 package dev.varve.bench.check;
 
 import dev.varve.bench.harness.Processes;
+import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Failure;
 import java.io.IOException;
@@ -36,6 +37,11 @@ final class Counting implements Part {
     /** Under strace a put on three nodes is so slow that several in a row would always meet background work. */
     private static final int TRACED_CLUSTER_BATCHES = 150;
 
+    /** Hardly two keys of a cold {@code MGET} share a page. */
+    private static final int COLD_KEYS = 4_000;
+
+    private static final int COLD_VALUE_BYTES = 3_000;
+
     private final Processes processes;
     private final Steps steps;
 
@@ -59,6 +65,34 @@ final class Counting implements Part {
     }
 
     private Map<Workload, Map<Figure, Double>> count(List<Workload> workloads, Build build, Starter starter)
+            throws IOException {
+        List<Workload> warm =
+                workloads.stream().filter(each -> each != Workload.COLD_MGET).toList();
+        Map<Workload, Map<Figure, Double>> counts =
+                warm.isEmpty() ? new EnumMap<>(Workload.class) : countWarm(warm, build, starter);
+        if (warm.size() < workloads.size()) {
+            counts.put(Workload.COLD_MGET, Map.of(Figure.SLEEPS, countColdSleeps(build, starter)));
+        }
+        return counts;
+    }
+
+    private static double countColdSleeps(Build build, Starter starter) throws IOException {
+        String options = "-XX:TieredStopAtLevel=1 " + Agent.option(List.of(Patch.NO_MAPPINGS));
+        try (Deployment deployment = starter.start(build, options, new Requests(COLD_KEYS, COLD_VALUE_BYTES));
+                Clients client = deployment.connect(Workload.COLD_MGET, 1)) {
+            Deployment.Meter meter = server -> new ProcessFiles(server.pid()).readPoolSleeps();
+            double[] sleeps = new double[BATCHES];
+            for (int i = 0; i < BATCHES; i++) {
+                deployment.dropLogPages();
+                long before = deployment.sum(meter);
+                deployment.send(client, Workload.COLD_MGET, 1);
+                sleeps[i] = (double) Math.max(0, deployment.sum(meter) - before);
+            }
+            return Results.median(sleeps);
+        }
+    }
+
+    private Map<Workload, Map<Figure, Double>> countWarm(List<Workload> workloads, Build build, Starter starter)
             throws IOException {
         boolean cluster = workloads.getFirst().nodes > 1;
         List<Patch> patches = new ArrayList<>(build.faults());

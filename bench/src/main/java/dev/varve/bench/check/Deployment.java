@@ -132,6 +132,12 @@ final class Deployment implements Closeable {
         }
     }
 
+    /** Removes the log of a single server from the page cache. */
+    void dropLogPages() {
+        String drop = "for file in \"$0\"/*.log; do dd if=\"$file\" iflag=nocache count=0 || true; done";
+        var _ = processes.run("drop", List.of("sh", "-c", drop, name(0)), START.toSeconds());
+    }
+
     /** Applies patches to the running servers, which must have the {@link Agent}. */
     void patch(List<Patch> patches) {
         try {

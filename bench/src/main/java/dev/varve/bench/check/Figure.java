@@ -12,6 +12,8 @@ enum Figure {
     WRITTEN("written", "written bytes", 1.1, 8),
     ALLOCATED("allocated", "allocated bytes", 1.1, 8),
     READ_POOL("read-pool", "read pool wake-ups", 1.1, 0.5),
+    /** How often a thread catches up with the device depends on timing. */
+    SLEEPS("sleeps", "read pool sleeps", Figure.TIMING_LIMIT, 15),
     /** The slack is one value. The live heap varies by that much between collections. */
     KEPT("kept", "bytes kept on heap", 1.1, 1024),
     TIME("time", "processor time, µs", 1.3, 0);

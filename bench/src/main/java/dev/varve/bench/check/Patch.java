@@ -35,6 +35,9 @@ enum Patch {
             "sendHeartbeat",
             "(Lcom/alipay/sofa/jraft/util/ThreadId;Lcom/alipay/sofa/jraft/rpc/RpcResponseClosure;)V"),
 
+    /** Reads values by system calls, as a store does that exceeds its memory. Mapped pages could not be dropped. */
+    NO_MAPPINGS("dev.varve.storage.io.LinuxFile", "readMapped", "([BIIJ)Z"),
+
     /** A fault that the check must find: an fsync before each fdatasync. */
     EXTRA_FSYNC("dev.varve.storage.io.LinuxFunctions", "fdatasync", "(Ljava/lang/foreign/MemorySegment;I)I"),
 
@@ -94,6 +97,8 @@ enum Patch {
             case NO_COMMIT_NOTICES -> // The rest of the method must stay reachable, or the JVM rejects its debug
                 // tables.
                 code.iconst_1().ifThen(CodeBuilder::return_);
+            case NO_MAPPINGS ->
+                code.iconst_1().ifThen(always -> always.iconst_0().ireturn());
             case EXTRA_FSYNC ->
                 code.aload(code.parameterSlot(0))
                         .iload(code.parameterSlot(1))

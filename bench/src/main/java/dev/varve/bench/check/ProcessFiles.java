@@ -9,12 +9,16 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Reads what Linux reports about a process; see proc(5). */
 final class ProcessFiles {
 
     private static final String WRITTEN = "wchar: ";
+    private static final String READ_POOL = "varve-read-";
+    private static final Pattern SLEEPS = Pattern.compile("\\bvoluntary_ctxt_switches:\\s*(\\d+)");
     private static final int MICROS_PER_TICK = 10_000;
 
     private final Path directory;
@@ -79,9 +83,22 @@ final class ProcessFiles {
 
     /** Returns how often the threads of the pool for reads and scripts have got a processor. */
     long readPoolWakeUps() throws IOException {
-        return wakeUps("varve-read-").values().stream()
-                .mapToLong(count -> count)
-                .sum();
+        return wakeUps(READ_POOL).values().stream().mapToLong(count -> count).sum();
+    }
+
+    /** Returns how often the threads of that pool have given up their processor, as to wait for the device. */
+    long readPoolSleeps() throws IOException {
+        long sleeps = 0;
+        for (Path thread : list("task")) {
+            try {
+                String status = Files.readString(thread.resolve("status"));
+                Matcher count = SLEEPS.matcher(status);
+                sleeps += status.contains(READ_POOL) && count.find() ? Long.parseLong(count.group(1)) : 0;
+            } catch (IOException _) {
+                // The thread has ended.
+            }
+        }
+        return sleeps;
     }
 
     private Map<Long, Long> wakeUps(String namePrefix) throws IOException {

@@ -30,6 +30,10 @@ final class Replies {
         String line = line(in);
         if (line.startsWith("$") && !line.equals("$-1")) {
             in.skipNBytes(Long.parseLong(line.substring(1)) + 2);
+        } else if (line.startsWith("*") && !line.equals("*-1")) {
+            for (int left = Integer.parseInt(line.substring(1)); left > 0; left--) {
+                readRedis(in);
+            }
         } else if (!line.startsWith("+") && !line.startsWith(":")) {
             throw new Failure("A server answered " + line);
         }

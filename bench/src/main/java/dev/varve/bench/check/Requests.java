@@ -5,11 +5,13 @@ import java.util.Base64;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Makes the requests of the workloads. Every instance makes the same sequence, so both builds get the same work. */
 final class Requests {
 
     static final int PIPELINE = 16;
+    static final int MGET_KEYS = 100;
 
     private static final int VALUES = 64;
     private static final int FILL_KEYS = 100;
@@ -74,6 +76,11 @@ final class Requests {
                 }
                 yield pipeline.toString();
             }
+            case COLD_MGET ->
+                command(Stream.concat(
+                                Stream.of("MGET"),
+                                Stream.generate(() -> key("key-")).limit(MGET_KEYS))
+                        .toArray(String[]::new));
             case INCR -> command("INCR", key("count-"));
             case SCRIPT -> command("EVALSHA", SCRIPT_SHA1, "1", key("hash-"), value());
             case TRIM -> command("EVAL", TRIM, "1", "board", Long.toString(++score));

@@ -90,7 +90,7 @@ public final class SpeedCheck implements Callable<Integer> {
             split = ",",
             description = "Default: all. The parts counts and time have put, get, SET, GET, INCR, script, trim and"
                     + " cluster. GET is pipelined, script runs HSET, trim runs ZADD and keeps 100 members, and cluster"
-                    + " is a put on three nodes. The part cluster has"
+                    + " is a put on three nodes. The part counts also has cold-MGET. The part cluster has"
                     + " lone-GET, lone-SET, many-SET, idle, shards-SET, shards-idle, lease-GET and follower-GET.")
     private List<String> workloads = List.of();
 
@@ -100,7 +100,7 @@ public final class SpeedCheck implements Callable<Integer> {
             split = ",",
             description = "A cost that the change must have, as WORKLOAD:FIGURE=RATIO, such as put:allocated=1.25."
                     + " Up to this ratio it is reported without failing. The figures are calls, fsyncs, written,"
-                    + " allocated, read-pool, kept, time, all-calls, polls, wake-ups and messages."
+                    + " allocated, read-pool, sleeps, kept, time, all-calls, polls, wake-ups and messages."
                     + " The workload may be 'all', and the ratio 'any'.")
     private List<String> declared = List.of();
 
@@ -220,6 +220,7 @@ public final class SpeedCheck implements Callable<Integer> {
                         ? Stream.of(Workload.values())
                         : workloads.stream().map(Workload::named))
                 .filter(workload -> workload.isOfClusterPart() == part.equals(CLUSTER))
+                .filter(workload -> workload != Workload.COLD_MGET || part.equals(COUNTS))
                 .distinct()
                 .sorted()
                 .toList();

@@ -15,6 +15,9 @@ enum Workload {
     TRIM("trim", 1, 4_000),
     CLUSTER_PUT("cluster", 3, 5_000),
 
+    /** It is only counted, since its time is that of the device. */
+    COLD_MGET("cold-MGET", 1, 1),
+
     // The workloads of the part "cluster". They run in this order, and a cluster cannot return to fewer shards.
     LONE_GET("lone-GET", new Setting(1, 0, false)),
     LONE_SET("lone-SET", new Setting(1, 0, false)),
@@ -75,6 +78,7 @@ enum Workload {
             case PIPELINED_GET -> Requests.PIPELINE + " pipelined GETs";
             case SCRIPT -> "HSET in a script";
             case TRIM -> "ZADD and trim in a script";
+            case COLD_MGET -> "cold MGET of " + Requests.MGET_KEYS;
             case CLUSTER_PUT -> "put on three nodes";
             case LONE_GET -> "lone GET at the leader";
             case LONE_SET -> "lone SET at the leader";
