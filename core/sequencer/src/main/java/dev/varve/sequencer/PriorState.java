@@ -581,6 +581,22 @@ final class PriorState extends RunMemory {
         return value;
     }
 
+    /** Returns a part of a string that exists, or null if its whole {@link #value} must serve. */
+    byte @Nullable [] part(Key key, int from, int to) {
+        if (key.value != null) {
+            return null;
+        }
+        Stored found = keysWith(key).part(key.key, from, to, true);
+        if (found != null && found.isCold()) {
+            needDisk(key);
+            beforeDisk();
+            found = keysWith(key).part(key.key, from, to, false);
+            afterDisk();
+        }
+        spend(1, to - from);
+        return found == null ? null : found.value();
+    }
+
     /** @param keeps whether memory is needed before the value is read from disk */
     private byte[] readValue(Key key, boolean keeps) {
         Stored found = key.cold ? Stored.COLD : keysWith(key).key(key.key, Integer.MAX_VALUE, true);

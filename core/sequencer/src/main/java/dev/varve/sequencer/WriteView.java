@@ -330,8 +330,19 @@ final class WriteView extends LimitedView {
     }
 
     @Override
-    public @Nullable StoredValue borrow(byte[] key) {
-        return lookUp(key, Integer.MAX_VALUE);
+    public @Nullable StoredValue borrow(byte[] key, int lengthMax) {
+        return lookUp(key, lengthMax);
+    }
+
+    @Override
+    public byte[] part(byte[] key, int from, int to) {
+        require(Right.Kind.READ, key);
+        byte[] part = hasChanged(key) ? null : prior.part(prior.key(key, Need.VERSION), from, to);
+        if (part == null) {
+            return super.part(key, from, to);
+        }
+        prior.command.quotas.noteRead(key, state.revision());
+        return part;
     }
 
     private @Nullable StoredValue lookUp(byte[] key, int lengthMax) {

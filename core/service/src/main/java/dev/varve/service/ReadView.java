@@ -213,19 +213,34 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     }
 
     @Override
-    public @Nullable StoredValue borrow(byte[] key) {
+    public @Nullable StoredValue borrow(byte[] key, int lengthMax) {
         StoredValue value = borrowed == null ? null : borrowed.get(key);
         if (value != null) {
             spend(1);
             count(key, true);
             return value;
         }
-        value = lookUp(key, Integer.MAX_VALUE);
-        if (value != null && value.isPlain() && value.length() > STEP_BYTES && isFixed) {
+        value = lookUp(key, lengthMax);
+        if (value != null && value.hasBytes() && value.length() > STEP_BYTES && isFixed) {
             borrowed = borrowed == null ? new TreeMap<>(Arrays::compareUnsigned) : borrowed;
             borrowed.put(key, value);
         }
         return value;
+    }
+
+    @Override
+    public byte[] part(byte[] key, int from, int to) {
+        caller.require(Permission.READ, key);
+        spend(1, to - from);
+        Stored part = borrowed != null && borrowed.containsKey(key) ? null : keys.part(key, from, to, resident);
+        StoredValue whole = part == null ? borrow(key) : null;
+        if (!isFixed) {
+            requireOneRevision();
+        }
+        return part == null
+                ? Arrays.copyOfRange(Objects.requireNonNull(whole).bytes(), from, to)
+                : Objects.requireNonNull(
+                        Objects.requireNonNull(checked(key, part)).value());
     }
 
     @Override
@@ -370,15 +385,20 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         }
     }
 
+    /** Stops operations on the newest state if that has changed since their first read. */
+    private void requireOneRevision() {
+        if (reading.store.revision() != revision) {
+            throw new ReadStop(Need.SNAPSHOT);
+        }
+    }
+
     /** Stops the operations before they see a row that is newer than its head. */
     private RowSource ofOneRevision(RowSource newest) {
         return new RowSource() {
             @Override
             public @Nullable Stored row(byte[] rowKey, boolean withValue) {
                 Stored row = newest.row(rowKey, withValue);
-                if (reading.store.revision() != revision) {
-                    throw new ReadStop(Need.SNAPSHOT);
-                }
+                requireOneRevision();
                 return row;
             }
 

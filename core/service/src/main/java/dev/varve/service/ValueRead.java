@@ -14,6 +14,7 @@ public final class ValueRead extends StagedRead {
 
     private final byte[] key;
     private final ValueReader reader;
+    private final ValueReader.@Nullable Partial partial;
     private final boolean lengthOnly;
 
     /** A revision of the key that the reader need not be told; 0 for none. */
@@ -32,6 +33,7 @@ public final class ValueRead extends StagedRead {
         this.key = key;
         this.known = token == null || token.incarnation() != reading.store.incarnation() ? 0 : token.revision();
         this.reader = reader;
+        this.partial = reader.partial();
         this.lengthOnly = lengthOnly;
     }
 
@@ -55,7 +57,11 @@ public final class ValueRead extends StagedRead {
 
     /** Asks the index first if that may suffice, or if the value may be large. The cache returns no large values. */
     private @Nullable Stored read(StoredKeys keys, boolean resident) {
-        Stored stored = keys.key(key, resident && known == 0 && !lengthOnly ? Integer.MAX_VALUE : -1, resident);
+        Stored stored = keys.key(key, resident && known == 0 && !lengthOnly ? firstBytesMax() : -1, resident);
+        Stored part = stored == null || stored.isCold() || !wantsValue(stored) ? null : part(keys, stored, resident);
+        if (part != null) {
+            return part;
+        }
         while (stored != null && !stored.isCold() && wantsValue(stored)) {
             requireMemory(reader.memoryFor(stored.length()));
             if (stored.value() != null) {
@@ -64,6 +70,22 @@ public final class ValueRead extends StagedRead {
             stored = keys.key(key, stored.length(), resident);
         }
         return stored;
+    }
+
+    private int firstBytesMax() {
+        return partial == null ? Integer.MAX_VALUE : StoredKeys.WHOLE_BYTES_MAX;
+    }
+
+    /** Returns the part that the reader needs of an entry, or null if the whole value must be read. */
+    private @Nullable Stored part(StoredKeys keys, Stored indexed, boolean resident) {
+        if (partial == null || indexed.length() <= StoredKeys.WHOLE_BYTES_MAX) {
+            return null;
+        }
+        int from = partial.from(indexed.length());
+        int length = partial.length(indexed.length());
+        requireMemory(reader.memoryFor(length));
+        Stored part = keys.part(key, from, from + length, resident);
+        return part == null || part.isCold() || part.length() == indexed.length() ? part : null;
     }
 
     private boolean wantsValue(Stored stored) {
@@ -104,7 +126,12 @@ public final class ValueRead extends StagedRead {
         } else if (isKnown(stored)) {
             reader.unchanged(known, expiresInMillis);
         } else if (wantsValue(stored)) {
-            reader.value(requireNonNull(stored.value()), stored.revision(), expiresInMillis, revision, reading.lag());
+            byte[] value = requireNonNull(stored.value());
+            if (partial != null && value.length < stored.length()) {
+                partial.part(value, stored.length(), stored.revision(), expiresInMillis, revision, reading.lag());
+            } else {
+                reader.value(value, stored.revision(), expiresInMillis, revision, reading.lag());
+            }
         } else {
             int length = head == null ? stored.length() : (int) head.size();
             reader.length(length, stored.revision(), expiresInMillis, revision, reading.lag());

@@ -1,7 +1,27 @@
 package dev.varve.service;
 
+import org.jspecify.annotations.Nullable;
+
 /** Receives the value of one key. */
 public interface ValueReader extends ReadRequest {
+
+    /** A reader that needs only a part of the value. It may still get the whole {@link #value}. */
+    interface Partial {
+
+        /** Returns where the part begins in a value of this length. Any thread may call it. */
+        int from(int valueBytes);
+
+        /** Returns the length of that part. Any thread may call it. */
+        int length(int valueBytes);
+
+        /** Like {@link #value}, with only the part. */
+        void part(byte[] part, int valueBytes, long keyRevision, long expiresInMillis, long revision, long lag);
+    }
+
+    /** Returns null if the reader needs the whole value. Called when the read begins. */
+    default @Nullable Partial partial() {
+        return null;
+    }
 
     /**
      * The value of the key.

@@ -110,6 +110,11 @@ public final class EarlyKeys implements StoredKeys {
     }
 
     @Override
+    public @Nullable Stored part(byte[] key, int from, int to, boolean resident) {
+        return reader.newest().part(key, from, to, resident);
+    }
+
+    @Override
     public @Nullable Stored find(byte[] key, boolean resident) {
         return read(Frames.USER, key, resident, entry -> false);
     }

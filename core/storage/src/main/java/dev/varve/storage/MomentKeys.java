@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.versions.ValuePart;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +33,11 @@ public final class MomentKeys implements StoredKeys, AutoCloseable {
     @Override
     public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
         return reader.read(moment, Frames.USER, key, resident, StoredKeyReader.headOrUpTo(lengthMax));
+    }
+
+    @Override
+    public @Nullable Stored part(byte[] key, int from, int to, boolean resident) {
+        return StoredKeyReader.asPart(reader.read(moment, Frames.USER, key, resident, new ValuePart(from, to)));
     }
 
     @Override

@@ -3,6 +3,7 @@ package dev.varve.storage;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.io.ScanGuard;
+import dev.varve.storage.versions.ValuePart;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -29,9 +30,19 @@ final class StoredKeyReader implements StoredKeys {
         return read(Frames.USER, key, resident, headOrUpTo(lengthMax));
     }
 
+    /** Returns the result of {@link #part} for that of a read with a {@link ValuePart}. */
+    static @Nullable Stored asPart(@Nullable Stored found) {
+        return found != null && (found.isCold() || found.value() != null) ? found : null;
+    }
+
     /** Selects the values that {@link #key} reads. */
     static Predicate<IndexEntry> headOrUpTo(int lengthMax) {
         return entry -> entry.attributes() || entry.valueLength() <= lengthMax;
+    }
+
+    @Override
+    public @Nullable Stored part(byte[] key, int from, int to, boolean resident) {
+        return asPart(read(Frames.USER, key, resident, new ValuePart(from, to)));
     }
 
     @Override

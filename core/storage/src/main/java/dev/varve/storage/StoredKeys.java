@@ -1,6 +1,7 @@
 package dev.varve.storage;
 
 import dev.varve.storage.io.ScanGuard;
+import dev.varve.storage.versions.ValuePart;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
 public interface StoredKeys {
 
+    /** Only a longer string can be read in {@linkplain #part parts}. */
+    int WHOLE_BYTES_MAX = ValuePart.WHOLE_BYTES_MAX;
+
     /**
      * Reads as of a snapshot of a store, without the keys that it hides. {@link StoreReader#newest} reads as of now.
      */
@@ -28,6 +32,17 @@ public interface StoredKeys {
     /** Reads a key. The result has the value if that is a head, or has at most {@code lengthMax} bytes. */
     @Nullable
     Stored key(byte[] key, int lengthMax, boolean resident);
+
+    /**
+     * Reads a small part of a long string, from one offset (inclusive) to another (exclusive). The value of the result
+     * is that part, and its length that of the string.
+     *
+     * <p>Returns null if the caller must read the whole {@link #key} instead. That happens for the first part of each
+     * string, since its one checksum must be verified once.
+     */
+    default @Nullable Stored part(byte[] key, int from, int to, boolean resident) {
+        return null;
+    }
 
     /** Reads only what the index knows of a key. The result has no value. */
     @Nullable

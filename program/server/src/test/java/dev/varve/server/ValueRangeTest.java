@@ -53,6 +53,27 @@ class ValueRangeTest extends SharedServer {
         assertThat(whole.text()).isEqualTo(DIGITS);
     }
 
+    @Test
+    void onlyTheFirstRangeOfALongValueReadsAllOfIt() throws IOException {
+        String value = DIGITS.repeat(200_000);
+        put(value);
+        String tag = get("Range: bytes=0-0").header("etag");
+        long load = server.store().state().resources().load();
+
+        Answer part = get("Range: bytes=1000003-1000005", "If-Range: " + tag);
+
+        assertThat(server.store().state().resources().load() - load).isLessThan(100); // The value would add 488.
+        assertThat(part.status()).isEqualTo(206);
+        assertThat(part.header("content-range")).isEqualTo("bytes 1000003-1000005/2000000");
+        assertThat(part.header("etag")).isEqualTo(tag);
+        assertThat(part.text()).isEqualTo("345");
+        assertThat(get("Range: bytes=-300001").text()).isEqualTo(value.substring(1_699_999));
+        assertThat(get("Range: bytes=1-").text()).isEqualTo(value.substring(1));
+        assertThat(get("Range: bytes=1-2", "If-Range: W/" + tag).text()).isEqualTo(value);
+        assertThat(get("Range: bytes=1-2", "If-None-Match: " + tag).status()).isEqualTo(304);
+        assertProblem(get("Range: bytes=2000000-"), 416, "range-not-satisfiable");
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"bytes=10-", "bytes=10-20", "bytes=-0", "bytes=99999999999999999999999-"})
     void aRangeWithoutBytesNamesTheLength(String range) throws IOException {

@@ -64,6 +64,9 @@ public final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
     private byte @Nullable [] readKey;
     private @Nullable ReadTerms readTerms;
 
+    /** Null unless that read needs only a part. */
+    private @Nullable Partial partial;
+
     /** The download that no stream has taken over yet. */
     private @Nullable Download opening;
 
@@ -84,8 +87,15 @@ public final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
 
     /** Answers with the value of a key, or with its length for {@code HEAD}. */
     void get(Request next, byte[] key, ReadTerms terms, ReadAnswer answer) {
+        RequestHead head = next.head();
+        String range = head == null || answer != ReadAnswer.TAGGED ? null : head.range();
+        get(next, key, terms, answer, range == null ? null : new RangePart(range));
+    }
+
+    private void get(Request next, byte[] key, ReadTerms terms, ReadAnswer answer, @Nullable Partial wanted) {
         request = next;
         form = answer;
+        partial = wanted;
         readKey = key;
         readTerms = terms;
         tags.clear();
@@ -207,7 +217,7 @@ public final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
                 ? ConditionalRead.part(connection, answered, keyRevision, value.length)
                 : null;
         if (part != null) {
-            part(answered, value, part, revision, lag);
+            part(answered, value, part.from(), part, revision, lag);
         } else if (value.length > WHOLE_VALUE_BYTES_MAX || json) {
             BodySource source = json ? ValueSource.json(value, revision) : ValueSource.raw(value, revision);
             startStream(new AnswerStream(
@@ -219,10 +229,52 @@ public final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
         }
     }
 
-    private void part(Request answered, byte[] value, ByteRange part, long revision, long lag) {
+    @Override
+    public @Nullable Partial partial() {
+        return partial;
+    }
+
+    /** Reads only the part that the header {@code Range} selects. */
+    private final class RangePart implements Partial {
+
+        private final String header;
+
+        RangePart(String header) {
+            this.header = header;
+        }
+
+        @Override
+        public int from(int valueBytes) {
+            ByteRange range = ByteRange.of(header, valueBytes);
+            return range == null ? 0 : range.from();
+        }
+
+        @Override
+        public int length(int valueBytes) {
+            ByteRange range = ByteRange.of(header, valueBytes);
+            return range == null ? valueBytes : range.length();
+        }
+
+        @Override
+        public void part(byte[] part, int valueBytes, long keyRevision, long expiresInMillis, long revision, long lag) {
+            if (answeredByCondition(keyRevision, expiresInMillis)) {
+                return;
+            }
+            ByteRange range = ConditionalRead.part(connection, present(), keyRevision, valueBytes);
+            if (range == null) { // If-Range names another revision.
+                get(present(), Objects.requireNonNull(readKey), Objects.requireNonNull(readTerms), form, null);
+            } else {
+                tag(keyRevision, expiresInMillis);
+                KeyHandler.this.part(present(), part, 0, range, revision, lag);
+            }
+        }
+    }
+
+    /** @param at where the part begins in the array */
+    private void part(Request answered, byte[] bytes, int at, ByteRange part, long revision, long lag) {
         if (part.length() > 0) {
             tags.setPart(part);
-            BodySource source = ValueSource.raw(value, part.from(), part.length(), revision);
+            BodySource source = ValueSource.raw(bytes, at, part.length(), revision);
             startStream(new AnswerStream(connection, answered, source, AnswerWriter.JSON, lag, part.length(), false));
         } else {
             refuse(answered, part);

@@ -75,6 +75,16 @@ public final class FallbackKeys implements StoredKeys {
     }
 
     @Override
+    public @Nullable Stored part(byte[] key, int from, int to, boolean resident) {
+        try {
+            return local.part(key, from, to, resident);
+        } catch (StoreException e) {
+            requireDamage(e);
+            return null; // The read of the whole key then asks another replica.
+        }
+    }
+
+    @Override
     public @Nullable Stored find(byte[] key, boolean resident) {
         try {
             return local.find(key, resident);

@@ -4,7 +4,9 @@ import dev.varve.sequencer.events.KeyEvent;
 import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoredCursor;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -39,7 +41,20 @@ public interface KeyView {
      * {@linkplain StoredValue#isChunked chunked} string is not read.
      */
     default @Nullable StoredValue borrow(byte[] key) {
+        return borrow(key, Integer.MAX_VALUE);
+    }
+
+    /** Like {@link #borrow(byte[])}. A longer plain string may have no bytes, which {@link #part} then reads. */
+    default @Nullable StoredValue borrow(byte[] key, int lengthMax) {
         return get(key);
+    }
+
+    /**
+     * Returns a new array with a part of a plain string that the operation has just borrowed. The part lies within the
+     * string. The view may read the whole string for it, but only once.
+     */
+    default byte[] part(byte[] key, int from, int to) {
+        return Arrays.copyOfRange(Objects.requireNonNull(borrow(key)).bytes(), from, to);
     }
 
     /** Returns a key without its value, or null if it does not exist. */

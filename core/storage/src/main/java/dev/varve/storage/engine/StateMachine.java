@@ -62,6 +62,7 @@ import dev.varve.storage.versions.RecentDeletes;
 import dev.varve.storage.versions.RevisionGaps;
 import dev.varve.storage.versions.RowListener;
 import dev.varve.storage.versions.RowOwners;
+import dev.varve.storage.versions.SectionCache;
 import dev.varve.storage.versions.SnapshotExpiredException;
 import dev.varve.storage.versions.SnapshotRegistry;
 import dev.varve.storage.versions.VersionSet;
@@ -149,7 +150,7 @@ public final class StateMachine implements Closeable {
         this.versions = new VersionSet(
                 options.memtableBytes(), Levels.of(known, found.levels()), node::isShared, node.stretchMemory());
         SnapshotRegistry snapshots = new SnapshotRegistry(environment.ticker(), options.snapshotAgeNanos());
-        LogValueReader values = new LogValueReader(segments);
+        LogValueReader values = new LogValueReader(segments, node.shared(SectionCache.class, SectionCache::new));
         this.visible = new VisibleState(versions, snapshots, values, keys, seat.readThreads());
         this.history = new EditHistory(
                 environment.ticker(),

@@ -15,6 +15,7 @@ import dev.varve.storage.versions.RangeLengths;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.SnapshotRegistry;
 import dev.varve.storage.versions.ValueFetcher;
+import dev.varve.storage.versions.ValuePart;
 import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
@@ -288,17 +289,25 @@ final class VisibleState implements Closeable {
         if (entry.isCold() || entry.value() != null || !wantsValue.test(entry)) {
             return entry;
         }
-        if (mode == ReadMode.MEMORY && entry.valueLength() > RESIDENT_BYTES_MAX) {
+        ValuePart part = wantsValue instanceof ValuePart wanted ? wanted : null;
+        if (mode == ReadMode.MEMORY && (part == null ? entry.valueLength() : part.length()) > RESIDENT_BYTES_MAX) {
             return IndexEntry.COLD;
         }
-        byte[] value = values.read(key, entry, mode);
-        if (value == null) {
+        IndexEntry found;
+        if (part == null) {
+            byte[] whole = values.read(key, entry, mode);
+            found = whole == null ? null : entry.withValue(whole);
+        } else {
+            found = values.readPart(key, entry, part, mode);
+        }
+        if (found == null) {
             return mode == ReadMode.MEMORY ? IndexEntry.COLD : IndexEntry.COLD_VALUE;
         }
-        if (value.length >= LOAD_BYTES) {
+        byte[] value = found.value();
+        if (value != null && value.length >= LOAD_BYTES) {
             largeValueBytes.add(value.length);
         }
-        return entry.withValue(value);
+        return found;
     }
 
     private static @Nullable IndexEntry find(

@@ -1,9 +1,12 @@
 package dev.varve.storage.format;
 
 import java.nio.ByteBuffer;
+import java.util.List;
 
 /**
  * Compression of table blocks and values. Data is stored compressed only if that saves at least an eighth. Thread-safe.
+ *
+ * <p>Long data is compressed in <em>sections</em>, each of which can also be decompressed alone.
  */
 public enum Codec {
 
@@ -23,11 +26,28 @@ public enum Codec {
         int decode(ByteBuffer source, int from, int length, ByteBuffer target) {
             return Lz4.decode(source, from, length, target);
         }
+
+        @Override
+        Border lastBorder(byte[] source, int from, int length, int originalLength) {
+            return Lz4.lastBorder(source, from, length);
+        }
+
+        @Override
+        public List<Border> borders(byte[] source, int from, int length) {
+            return Lz4.borders(source, from, length);
+        }
+
+        @Override
+        public byte[] decompressInner(byte[] source, int from, int length, int originalLength)
+                throws UnsupportedVersionException {
+            byte[] block = Lz4.withEnd(source, from, length);
+            return decompress(block, 0, block.length, originalLength + Lz4.END_BYTES);
+        }
     },
 
     /**
-     * A zstd frame (RFC 8878) without checksum and dictionary. A zstd block has at least four bytes and decompresses to
-     * at most 128 KiB.
+     * Frames of zstd (RFC 8878) without checksum and dictionary. A zstd block has at least four bytes and decompresses
+     * to at most 128 KiB.
      */
     ZSTD(2, (128 << 10) / 4) {
         @Override
@@ -45,9 +65,25 @@ public enum Codec {
             ZstdLibrary.require();
             return Zstd.decode(source, from, length, target);
         }
+
+        @Override
+        Border lastBorder(byte[] source, int from, int length, int originalLength) {
+            return new Border(length, originalLength);
+        }
+
+        @Override
+        public List<Border> borders(byte[] source, int from, int length) {
+            return Zstd.borders(source, from, length);
+        }
     };
 
     private static final int LEAST_SAVING = 8;
+
+    /** The usual size of a section. No match of LZ4 reaches further back. */
+    private static final int SECTION_BYTES = 64 << 10;
+
+    /** The place between two sections, as offsets in the compressed and in the original bytes. */
+    public record Border(int stored, int original) {}
 
     private final byte number;
 
@@ -82,6 +118,18 @@ public enum Codec {
     /** Fills the target from index 0, at most to its limit, and returns the number of bytes. */
     abstract int decode(ByteBuffer source, int from, int length, ByteBuffer target) throws UnsupportedVersionException;
 
+    /** Returns the last place in the result of {@link #encode} at which another such result can follow. */
+    abstract Border lastBorder(byte[] source, int from, int length, int originalLength);
+
+    /** Returns the borders within valid compressed bytes, in order. Data of version 0.6.0 mostly has none. */
+    public abstract List<Border> borders(byte[] source, int from, int length);
+
+    /** Like {@link #decompress}, for a section that is not the last one. Other bytes may follow in the result. */
+    public byte[] decompressInner(byte[] source, int from, int length, int originalLength)
+            throws UnsupportedVersionException {
+        return decompress(source, from, length, originalLength);
+    }
+
     /**
      * Compresses bytes.
      *
@@ -89,7 +137,7 @@ public enum Codec {
      * @return length of the result; 0 if too little is saved, with the contents of the target unspecified
      */
     public int compress(byte[] source, int from, int length, byte[] target, int at) {
-        return ifWorthIt(encode(source, from, length, target, at), length);
+        return compress(source, from, length, target, at, false);
     }
 
     /**
@@ -97,9 +145,32 @@ public enum Codec {
      * result has the same format, but fewer and longer matches. So it is smaller, and is decompressed sooner.
      */
     public int compressThoroughly(byte[] source, int from, int length, byte[] target, int at) {
-        return this == LZ4
-                ? ifWorthIt(Lz4.encodeThoroughly(source, from, length, target, at), length)
-                : compress(source, from, length, target, at);
+        return compress(source, from, length, target, at, this == LZ4);
+    }
+
+    private int compress(byte[] source, int from, int length, byte[] target, int at, boolean isThorough) {
+        int original = 0;
+        int stored = 0;
+        for (long window = SECTION_BYTES; ; ) {
+            int size = length - original < window + window / 2 ? length - original : (int) window;
+            if (maxCompressedBytes(size) > maxCompressedBytes(length) - stored) {
+                return 0; // Nothing was saved so far.
+            }
+            int encoded = isThorough
+                    ? Lz4.encodeThoroughly(source, from + original, size, target, at + stored)
+                    : encode(source, from + original, size, target, at + stored);
+            if (original + size == length) {
+                return ifWorthIt(stored + encoded, length);
+            }
+            Border border = lastBorder(target, at + stored, encoded, size);
+            if (border.original < SECTION_BYTES / 2) { // A section of LZ4 must end with a match.
+                window *= 2;
+            } else {
+                original += border.original;
+                stored += border.stored;
+                window = SECTION_BYTES;
+            }
+        }
     }
 
     /** Like {@link #compress} of {@link #ZSTD}, for work that competes with clients for the processors. */

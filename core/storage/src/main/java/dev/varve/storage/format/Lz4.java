@@ -1,6 +1,9 @@
 package dev.varve.storage.format;
 
+import dev.varve.storage.format.Codec.Border;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import net.jpountz.lz4.LZ4Compressor;
 import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
@@ -27,7 +30,94 @@ final class Lz4 {
     private static final LZ4Compressor THOROUGH =
             Native.isLoaded() ? FACTORY.highCompressor(THOROUGH_LEVEL) : COMPRESSOR;
 
+    /** A block ends with literals, and no match may begin within so many bytes of its end. */
+    static final int END_BYTES = 12;
+
+    /** Borders that are closer together are not worth noting. */
+    private static final int BORDER_DISTANCE_MIN = 16 << 10;
+
+    /** Walks the sequences of a valid block. Each has literals and then a match, but the last one has no match. */
+    private static final class Sequences {
+
+        private static final int MATCH_BYTES_MIN = 4;
+
+        private final byte[] block;
+        private final int from;
+        private final int length;
+        private int at;
+
+        /** Where the next sequence begins, in the block and in the original bytes. */
+        int stored;
+
+        int original;
+
+        /** The first original byte that the last match has copied. */
+        int copied;
+
+        Sequences(byte[] block, int from, int length) {
+            this.block = block;
+            this.from = from;
+            this.length = length;
+        }
+
+        /** Passes a sequence, unless it is the last one. */
+        boolean next() {
+            at = stored;
+            int token = nextByte();
+            int literals = count(token >>> 4);
+            at += literals;
+            if (at >= length) {
+                return false;
+            }
+            copied = original + literals - (nextByte() | nextByte() << Byte.SIZE);
+            original += literals + MATCH_BYTES_MIN + count(token & 15);
+            stored = at;
+            return true;
+        }
+
+        private int count(int inToken) {
+            int count = inToken;
+            for (int more = inToken == 15 ? 255 : 0; more == 255; count += more) {
+                more = nextByte();
+            }
+            return count;
+        }
+
+        private int nextByte() {
+            return Byte.toUnsignedInt(block[from + at++]);
+        }
+    }
+
     private Lz4() {}
+
+    /** Returns the start of the last sequence. */
+    static Border lastBorder(byte[] source, int from, int length) {
+        Sequences sequences = new Sequences(source, from, length);
+        while (sequences.next()) {}
+        return new Border(sequences.stored, sequences.original);
+    }
+
+    /** Returns starts of sequences across which no match copies. */
+    static List<Border> borders(byte[] source, int from, int length) {
+        List<Border> borders = new ArrayList<>();
+        for (Sequences sequences = new Sequences(source, from, length); sequences.next(); ) {
+            while (!borders.isEmpty() && borders.getLast().original() > sequences.copied) {
+                borders.removeLast();
+            }
+            if (sequences.original - (borders.isEmpty() ? 0 : borders.getLast().original()) >= BORDER_DISTANCE_MIN) {
+                borders.add(new Border(sequences.stored, sequences.original));
+            }
+        }
+        return borders;
+    }
+
+    /** Makes a block of some sequences, by adding {@link #END_BYTES} literals. */
+    static byte[] withEnd(byte[] source, int from, int length) {
+        byte[] block = new byte[length + 1 + END_BYTES];
+        System.arraycopy(source, from, block, 0, length);
+        block[length] = (byte) (END_BYTES << 4);
+        return block;
+    }
 
     static int bound(int length) {
         return COMPRESSOR.maxCompressedLength(length);

@@ -3,9 +3,12 @@ package dev.varve.storage.format;
 import com.github.luben.zstd.ZstdCompressCtx;
 import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
+import dev.varve.storage.format.Codec.Border;
 import dev.varve.storage.io.ObjectPool;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * Implements {@link Codec#ZSTD}. It is a class of its own so that the library is loaded on first use. Contexts are
@@ -56,6 +59,21 @@ final class Zstd {
             int encoded = context.compressDirectByteBuffer(out, 0, out.capacity(), in, 0, length);
             out.get(0, target, at, encoded);
             return encoded;
+        }
+    }
+
+    /** Returns the starts of all frames but the first. Each frame before another one names its original size. */
+    static List<Border> borders(byte[] source, int from, int length) {
+        List<Border> borders = new ArrayList<>();
+        for (int stored = 0, original = 0; ; ) {
+            int at = from + stored;
+            int rest = length - stored;
+            stored += (int) com.github.luben.zstd.Zstd.findFrameCompressedSize(source, at, rest);
+            if (stored == length) {
+                return borders;
+            }
+            original += (int) com.github.luben.zstd.Zstd.getFrameContentSize(source, at, rest);
+            borders.add(new Border(stored, original));
         }
     }
 

@@ -5,6 +5,7 @@
  * {@link dev.varve.storage.versions.VersionSet} holds the current one. {@link dev.varve.storage.versions.Applier} adds
  * committed entries to the active memtable. {@link dev.varve.storage.versions.RangeReader} reads a range in chunks.
  * {@code LogValueReader} reads one value from the log, and {@code ValueFetcher} the values of a range.
+ * {@code Sections} reads a part of a long value, with checksums that {@code SectionCache} keeps.
  * {@link dev.varve.storage.versions.SnapshotRegistry} knows which revisions are still read.
  *
  * <p>Visibility: the writes of an entry become visible together, when the visible revision is raised. A reader of more

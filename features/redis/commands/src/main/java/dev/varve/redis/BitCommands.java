@@ -87,7 +87,7 @@ final class BitCommands {
         if (bit == null || (bit != 0 && bit != 1)) {
             throw new CommandException("ERR bit is not an integer or out of range");
         }
-        StringValue value = StringValue.borrow(call, 1);
+        StringValue value = StringValue.open(call, 1);
         int index = (int) (offset >> 3);
         byte[] part = value.part(index, 1);
         int before = bit(part, offset & 7);
@@ -101,7 +101,7 @@ final class BitCommands {
 
     private static void getbit(Call call, ReplyWriter out) {
         long offset = offset(call.bytes(2), 0);
-        out.integer(bit(StringValue.borrow(call, 1).part((int) (offset >> 3), 1), offset & 7));
+        out.integer(bit(StringValue.open(call, 1).part((int) (offset >> 3), 1), offset & 7));
     }
 
     private static boolean isInBits(Call call, int index) {
@@ -118,7 +118,7 @@ final class BitCommands {
         long start = call.size() > 2 ? call.number(2) : 0;
         long end = call.size() > 2 ? call.number(3) : -1;
         boolean inBits = isInBits(call, 4);
-        StringValue value = StringValue.borrow(call, 1);
+        StringValue value = StringValue.open(call, 1);
         Range range = Range.of(start, end, value.length(), inBits);
         long[] count = {0};
         if ((start >= 0 || end >= start) && !range.isEmpty()) {
@@ -159,7 +159,7 @@ final class BitCommands {
         boolean inBits = isInBits(call, 5);
         boolean hasEnd = call.size() > 4;
         long end = hasEnd ? call.number(4) : -1;
-        StringValue value = StringValue.borrow(call, 1);
+        StringValue value = StringValue.open(call, 1);
         if (!value.exists()) {
             out.integer(bit == 1 ? -1 : 0);
             return;

@@ -95,12 +95,12 @@ final class BitFields {
         if (readOnly && length > 0) {
             throw new CommandException("ERR BITFIELD_RO only supports the GET subcommand");
         }
-        StringValue value = StringValue.borrow(call, 1);
+        StringValue value = StringValue.open(call, 1);
         boolean existed = value.exists();
         boolean changed = length > value.length();
         if (changed) {
             value.write(call, length - 1, new byte[1]);
-            value = StringValue.borrow(call, 1);
+            value = StringValue.open(call, 1);
         }
         boolean stored = false;
         out.array(steps.size());
@@ -115,7 +115,7 @@ final class BitFields {
             if (after != before) {
                 step.field().set(bytes, after);
                 value.write(call, step.field().firstByte(), bytes);
-                value = StringValue.borrow(call, 1);
+                value = StringValue.open(call, 1);
                 changed = true;
             }
             stored |= step.action() != Action.GET;

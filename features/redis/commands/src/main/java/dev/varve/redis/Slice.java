@@ -5,6 +5,7 @@ import dev.varve.sequencer.operations.KeyView;
 import dev.varve.sequencer.operations.NumberedRead;
 import dev.varve.sequencer.operations.Result;
 import dev.varve.sequencer.operations.StoredValue;
+import dev.varve.storage.StoredKeys;
 import java.util.Arrays;
 import java.util.List;
 
@@ -48,6 +49,12 @@ public record Slice(byte[] key, long first, long last) implements NumberedRead {
         return List.of();
     }
 
+    /** Returns no key, so that nobody loads or reserves the whole string in advance. */
+    @Override
+    public List<byte[]> keysWithValue() {
+        return List.of();
+    }
+
     @Override
     public boolean returnsValue() {
         return true;
@@ -60,7 +67,7 @@ public record Slice(byte[] key, long first, long last) implements NumberedRead {
 
     @Override
     public Result apply(KeyView view) {
-        StoredValue found = view.borrow(key);
+        StoredValue found = view.borrow(key, StoredKeys.WHOLE_BYTES_MAX);
         if (found != null && !found.isString()) {
             return Result.wrongType(found.type());
         }

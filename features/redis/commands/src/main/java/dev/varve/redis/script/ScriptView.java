@@ -74,10 +74,17 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
-    public @Nullable StoredValue borrow(byte[] key) {
-        StoredValue value = view.borrow(key);
+    public @Nullable StoredValue borrow(byte[] key, int lengthMax) {
+        StoredValue value = view.borrow(key, lengthMax);
         worked(1);
         return value;
+    }
+
+    @Override
+    public byte[] part(byte[] key, int from, int to) {
+        byte[] part = view.part(key, from, to);
+        read(part.length);
+        return part;
     }
 
     @Override
