@@ -50,6 +50,14 @@ public final class Changes implements AutoCloseable {
     public record Row(byte[] key, byte[] value) {}
 
     /**
+     * Where a reader stands between two writes. It is valid for all readers of the same open store.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Javadoc takes @hidden on types.
+    public record Place(long position, long entry, long commitRevision, long settledRevision) {}
+
+    /**
      * @param keys accepts the keys whose changes are reported
      * @param channels accepts the channels whose messages are reported
      * @param withValues completes the changes of a revision with the values of chunked strings
@@ -244,6 +252,41 @@ public final class Changes implements AutoCloseable {
         } catch (IOException e) {
             throw failure.apply(e);
         }
+    }
+
+    /**
+     * Returns the place of this reader, which must not be {@linkplain #isWithinWrite within a write}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public Place place() {
+        return new Place(reader.revision(), reader.entry(), reader.commitRevision(), reader.settledRevision());
+    }
+
+    /**
+     * Passes over all writes up to a later place, without reading them. This reader must not be within a write.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public void skipTo(Place place) {
+        openCheck.run();
+        reader.moveTo(place.position, place.entry, place.commitRevision, place.settledRevision);
+    }
+
+    /**
+     * Returns another reader at the {@link #place} of this one.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public Changes fork() {
+        Place place = place();
+        openCheck.run();
+        Changes other = new Changes(writes, place.position, keys, channels, withValues, openCheck, failure);
+        other.reader.moveTo(place.position, place.entry, place.commitRevision, place.settledRevision);
+        return other.expiring(expired);
     }
 
     private void show(FrameCursor frame, WriteVisitor visitor) {

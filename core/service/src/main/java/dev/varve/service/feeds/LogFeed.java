@@ -25,6 +25,7 @@ public abstract class LogFeed implements AutoCloseable {
     protected long commitRevision;
     protected long settled;
     protected long end = -1;
+    protected int passedRecords = 1;
     protected boolean closed;
 
     protected LogFeed(LogFeeds owner, int range, KeyRange keys, long position, long part, long settled) {
@@ -73,6 +74,11 @@ public abstract class LogFeed implements AutoCloseable {
         return commitRevision;
     }
 
+    /** The number of records by which the last successful {@link #next} has moved. */
+    public int passedRecords() {
+        return passedRecords;
+    }
+
     /** A revision that the commit revisions of all further writes exceed. */
     public long settled() {
         return range == Descriptor.ROOT ? position : settled;
@@ -101,7 +107,7 @@ public abstract class LogFeed implements AutoCloseable {
     public abstract void refresh();
 
     /**
-     * Shows the next record, which may have nothing for these keys.
+     * Shows the next record, which may have nothing for these keys. It may pass over such records first.
      *
      * @param visitor if it throws, the feed stays before the record
      * @return false if no record is at hand

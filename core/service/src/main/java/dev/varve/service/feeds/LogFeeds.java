@@ -3,6 +3,7 @@ package dev.varve.service.feeds;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Store;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,6 +44,8 @@ public final class LogFeeds implements AutoCloseable {
 
     private long interestNanos;
 
+    private boolean sharesExcerpts;
+
     /**
      * Creates an empty set.
      *
@@ -64,6 +67,16 @@ public final class LogFeeds implements AutoCloseable {
         LogFeeds sibling = new LogFeeds(logs, charged, kind, wanted, wake);
         sibling.origin = this;
         return sibling;
+    }
+
+    /** Lets later feeds share their pass of the logs with other readers that are behind. They show no messages. */
+    public void shareExcerpts() {
+        sharesExcerpts = true;
+    }
+
+    /** Returns how a feed reads a store of this node. */
+    public RecordReader readerOf(Store store) {
+        return sharesExcerpts ? logs.excerpts().readerOf(store) : RecordReader.DIRECT;
     }
 
     /** Returns the feeds in the order of their keys. The list does not follow later changes. */

@@ -8,6 +8,7 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -18,9 +19,12 @@ public final class NodeLogs {
     /** How long a new watch waits for a leader. The client can then try another node. */
     private static final long START_NANOS_MAX = TimeUnit.SECONDS.toNanos(3);
 
+    private static final long EXCERPT_BYTES_MAX = 32 << 20;
+
     private final ServedStore served;
     private final ReadPool pool;
     private final Allocator allocator;
+    private final ExcerptCache excerpts;
     private final Handover<RangeLogs> handover = new Handover<>(new RootLog(this));
 
     /** Creates logs whose readers are refused no memory. */
@@ -33,6 +37,8 @@ public final class NodeLogs {
         this.served = served;
         this.pool = pool;
         this.allocator = allocator;
+        // A 64th of the heap.
+        this.excerpts = new ExcerptCache(Math.min(allocator.sureBytes(Purpose.TRANSFER) / 4, EXCERPT_BYTES_MAX));
     }
 
     /** Returns the logs that have the keys. They are replaced before a split of the root is visible. */
@@ -52,6 +58,10 @@ public final class NodeLogs {
 
     public ServedStore served() {
         return served;
+    }
+
+    public ExcerptCache excerpts() {
+        return excerpts;
     }
 
     public ReadPool pool() {

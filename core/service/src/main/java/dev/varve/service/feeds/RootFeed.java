@@ -20,6 +20,8 @@ final class RootFeed extends LogFeed {
     /** Null while the store has not reached the position. */
     private @Nullable Changes changes;
 
+    private RecordReader reader = RecordReader.DIRECT;
+
     RootFeed(RootLog log, LogFeeds owner, KeyRange keys, long position, long part) {
         super(owner, Descriptor.ROOT, keys, position, part, 0);
         this.log = log;
@@ -40,6 +42,7 @@ final class RootFeed extends LogFeed {
         position = position == NOW ? visible : position;
         if (changes == null && revision() <= visible) {
             changes = store.changes(position);
+            reader = owner.readerOf(store);
             if (part != 0) {
                 changes.continueAt(part);
             }
@@ -59,9 +62,14 @@ final class RootFeed extends LogFeed {
 
     @Override
     public boolean next(WriteVisitor visitor) {
-        if (changes == null || position >= end || !changes.visitRecord(clip.showingTo(visitor))) {
+        if (changes == null || position >= end) {
             return false;
         }
+        int passed = reader.visit(changes, keys, end, clip.showingTo(visitor));
+        if (passed == 0) {
+            return false;
+        }
+        passedRecords = passed;
         position = changes.position();
         part = changes.nextPart();
         commitRevision = changes.commitRevision();

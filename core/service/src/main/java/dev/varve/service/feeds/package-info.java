@@ -12,6 +12,7 @@
  *       implementation that serves now.
  *   <li>Such logs are {@link dev.varve.service.feeds.RemoteRanges}. A {@link dev.varve.service.feeds.FeedRpc} declares
  *       a message that any of their replicas answers, or declines with a {@link dev.varve.service.feeds.Refusal}.
+ *   <li>Readers that are behind decode a log once for all, through the {@link dev.varve.service.feeds.ExcerptCache}.
  *   <li>A {@link dev.varve.service.feeds.LogFollower} is a thread that reads feeds for one listener. {@link
  *       dev.varve.service.feeds.LeaderContact} notices that the node no longer gets the writes of a log.
  * </ol>

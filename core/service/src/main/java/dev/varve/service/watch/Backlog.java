@@ -110,6 +110,7 @@ final class Backlog implements AutoCloseable {
         this.position = watch.position();
         this.feeds = new LogFeeds(logs, tenant, Interest.Kind.CHANGES, () -> Stream.of(keys), wake);
         this.large = feeds.sibling(tenant);
+        feeds.shareExcerpts();
         feeds.addRange(keys, position);
     }
 
@@ -181,7 +182,7 @@ final class Backlog implements AutoCloseable {
     private @Nullable WatchedWrite nextOf(LogFeed root) {
         root.refresh();
         dry = false;
-        for (int i = 0; i < RECORDS_MAX && !dry; i++) {
+        for (int i = 0; i < RECORDS_MAX && !dry; i += root.passedRecords()) {
             dry = !read(root, isPreparing() ? Long.MAX_VALUE : WatchedWrite.BYTES_MAX);
             List<Event> events = found.take();
             position = root.position();
@@ -308,7 +309,8 @@ final class Backlog implements AutoCloseable {
         Set<LogFeed> refreshed = new HashSet<>();
         Set<LogFeed> idle = new HashSet<>();
         dry = false;
-        for (int i = 0; i < RECORDS_MAX && line.isEmpty() && !dry; i++) {
+        for (int i = 0, passed; i < RECORDS_MAX && line.isEmpty() && !dry; i += passed) {
+            passed = 1;
             LogFeed lowest = null;
             long lowestSettled = merged.needed();
             long settled = Long.MAX_VALUE;
@@ -330,12 +332,12 @@ final class Backlog implements AutoCloseable {
                 restart(merged);
             } else if (lowest == null) {
                 dry = true;
-            } else if (!readInto(merged, lowest)) {
-                if (refreshed.add(lowest)) {
-                    lowest.refresh();
-                } else {
-                    idle.add(lowest);
-                }
+            } else if (readInto(merged, lowest)) {
+                passed = lowest.passedRecords();
+            } else if (refreshed.add(lowest)) {
+                lowest.refresh();
+            } else {
+                idle.add(lowest);
             }
         }
     }

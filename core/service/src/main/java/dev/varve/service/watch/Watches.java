@@ -159,7 +159,9 @@ public final class Watches implements AutoCloseable {
     }
 
     void closed() {
-        open.decrementAndGet();
+        if (open.decrementAndGet() == 0) {
+            logs.excerpts().clear();
+        }
     }
 
     /** The number of open watches. */

@@ -124,6 +124,45 @@ class WatchesTest {
                 });
     }
 
+    /** One client never reads on, and the others come one after the other. */
+    @Test
+    void watchesThatCatchUpReadEachRecordOnce(@TempDir Path data) throws Exception {
+        int writes = 6000;
+        int prefixes = 100;
+        Store store = Store.open(data, StoreOptions.defaults());
+        try (ServedStore served = new StandaloneStore(store, "a", Runnable::run)) {
+            NodeLogs logs = logs(served);
+            Caller caller = new AccessControl(served, AUDIT, null, false, false)
+                    .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
+            store.put(new byte[1], new byte[1], Durability.ACCEPTED);
+            long start = store.revision();
+            for (int i = 0; i < writes; i++) {
+                store.put((i % prefixes + "/" + i).getBytes(US_ASCII), new byte[100], Durability.ACCEPTED);
+            }
+            try (Watches watches = new Watches(logs, new KeyValueService(served, logs.pool()))) {
+                RevisionToken after = new RevisionToken(store.incarnation(), start);
+                Client slow = new Client();
+                watches.open(caller, new byte[0], after, Long.MAX_VALUE, slow);
+                assertThat(slow.watch.join().next()).isNotNull();
+
+                for (int prefix = 0; prefix < prefixes; prefix++) {
+                    Client client = new Client();
+                    watches.open(caller, (prefix + "/").getBytes(US_ASCII), after, Long.MAX_VALUE, client);
+                    Watch watch = client.watch.join();
+                    for (int i = prefix; i < writes; i += prefixes) {
+                        assertThat(watch.next())
+                                .extracting(WatchedWrite::revision)
+                                .isEqualTo(start + 1 + i);
+                    }
+                    assertThat(watch.next()).isNull();
+                    watch.close();
+                }
+                slow.watch.join().close();
+            }
+            assertThat(logs.excerpts().recordsRead()).isEqualTo(writes);
+        }
+    }
+
     /** Otherwise it would wait for ever for changes that nobody gives it. */
     @Test
     void eachWatchThatJoinsWhileTheLogCannotBeReadFallsBehind(@TempDir Path data) throws Exception {

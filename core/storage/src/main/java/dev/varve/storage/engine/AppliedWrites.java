@@ -209,6 +209,20 @@ public final class AppliedWrites {
             index = part;
         }
 
+        /** Returns the entry of the next write, or one before it; 0 if it was not searched yet. */
+        public long entry() {
+            return index;
+        }
+
+        /** Goes on from where another reader of this log has been between two writes. */
+        public void moveTo(long otherRevision, long entry, long otherCommitRevision, long otherSettledRevision) {
+            revision = otherRevision;
+            commitRevision = otherCommitRevision;
+            settledRevision = Math.max(settledRevision, otherSettledRevision);
+            frames = null;
+            index = entry;
+        }
+
         /** Like {@link #next}, but reads only the next record of a large write. */
         public boolean nextRecord(Sink sink) throws IOException {
             if (revision >= visible.revision()) {

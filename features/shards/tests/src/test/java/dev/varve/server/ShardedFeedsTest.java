@@ -8,6 +8,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.server.RawClient.Answer;
+import dev.varve.service.feeds.ExcerptCache;
 import dev.varve.storage.StoreOptions;
 import java.io.EOFException;
 import java.io.IOException;
@@ -486,6 +487,39 @@ class ShardedFeedsTest {
         return Objects.requireNonNull(cluster.host(cluster.leader(shard)).replica(shard))
                 .store()
                 .revision();
+    }
+
+    @Test
+    @Order(7)
+    void watchesThatCatchUpShareTheirPassOfEachShard() throws IOException {
+        requireShards();
+        String node = cluster.nodesOf(LOW).stream()
+                .filter(cluster.nodesOf(HIGH)::contains)
+                .findFirst()
+                .orElseThrow();
+        WatchClient live = watch(node, "prefix=k/");
+        String after = position(live);
+        RedisSocket client = redis(node);
+        int writes = 100;
+        for (int i = 1; i < writes; i++) {
+            call(client, i % 10 == 0 ? "MSET k/a" + i + " v k/z" + i + " v" : "SET k/" + "az".charAt(i % 2) + i + " v");
+        }
+        call(client, "MSET k/a last k/z last");
+        List<String> expected = writesUntil(live, "last");
+        ExcerptCache excerpts = cluster.server(node).core().node().logs().excerpts();
+        long before = excerpts.recordsRead();
+
+        for (int i = 0; i < 30; i++) {
+            assertThat(writesUntil(watch(node, "prefix=k/&after=" + after), "last"))
+                    .isEqualTo(expected);
+        }
+
+        // A write across shards has several records, and an idle shard is raised.
+        assertThat(excerpts.recordsRead() - before).isBetween((long) writes, 10L * writes);
+        for (String other : List.of(cluster.without(LOW), cluster.without(HIGH))) {
+            assertThat(writesUntil(watch(other, "prefix=k/&after=" + after), "last"))
+                    .isEqualTo(expected);
+        }
     }
 
     @Test

@@ -4,10 +4,12 @@ import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.service.feeds.ClippedVisitor;
 import dev.varve.service.feeds.LogFeed;
+import dev.varve.service.feeds.RecordReader;
 import dev.varve.storage.Changes;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.WriteVisitor;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +23,7 @@ final class LocalLog implements LogReader, AutoCloseable {
     private final Store store;
     private final KeyRange keys;
     private final ClippedVisitor clip;
+    private final RecordReader records;
 
     /** Null while the replica has not reached the position. */
     private @Nullable Changes changes;
@@ -30,12 +33,20 @@ final class LocalLog implements LogReader, AutoCloseable {
     private long position;
     private long part;
     private long end = -1;
+    private int passedRecords;
 
     /** Creates a reader at a {@link #position} and {@link #part}. It needs a {@link #refresh}. */
-    LocalLog(ShardLogs logs, Replica replica, KeyRange keys, long position, long part) {
+    LocalLog(
+            ShardLogs logs,
+            Replica replica,
+            KeyRange keys,
+            long position,
+            long part,
+            Function<Store, RecordReader> readers) {
         this.logs = logs;
         this.replica = replica;
         this.store = replica.store();
+        this.records = readers.apply(store);
         this.keys = keys;
         this.clip = new ClippedVisitor(keys);
         this.position = position;
@@ -79,12 +90,21 @@ final class LocalLog implements LogReader, AutoCloseable {
     public boolean next(WriteVisitor visitor) {
         Changes reader = changes;
         WriteVisitor clipped = clip.showingTo(visitor);
-        if (reader == null || !hasMore() || !reader.visitRecord(clipped)) {
+        if (reader == null || !hasMore()) {
+            return false;
+        }
+        passedRecords = records.visit(reader, keys, Math.min(end, lost), clipped);
+        if (passedRecords == 0) {
             return false;
         }
         position = Math.min(reader.position(), lost); // The finish of a source may follow writes of the merged shard.
         part = reader.nextPart();
         return true;
+    }
+
+    /** See {@link LogFeed#passedRecords}. */
+    int passedRecords() {
+        return passedRecords;
     }
 
     /** Returns whether the last call of {@link #next} has shown a change. */

@@ -10,8 +10,10 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.RecordReader;
 import dev.varve.service.feeds.Refusal;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Store;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
@@ -19,11 +21,15 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Fetches one {@link LogPage} from any replica, and holds it until it is read. Thread-safe. */
 final class PageCall implements AutoCloseable {
+
+    /** The revisions of shards are microseconds. */
+    private static final long BEHIND_MICROS = TimeUnit.SECONDS.toMicros(1);
 
     static final FeedRpc<Request, List<ByteBuffer>> PAGE =
             FeedRpc.ofPieces(MessageIds.FEED_PAGE, Codec.ofFields(Request::write, Request::read));
@@ -111,7 +117,8 @@ final class PageCall implements AutoCloseable {
     static CompletableFuture<List<ByteBuffer>> read(
             ShardLogs logs, Replica replica, Request asked, Executor afterWait) {
         Consumer<Consumer<List<ByteBuffer>>> read = page -> {
-            try (LocalLog log = new LocalLog(logs, replica, asked.keys, asked.position, asked.part)) {
+            try (LocalLog log = new LocalLog(
+                    logs, replica, asked.keys, asked.position, asked.part, store -> readerOf(logs, store, asked))) {
                 log.refresh();
                 if (log.end() < 0) {
                     throw new Refusal();
@@ -122,6 +129,14 @@ final class PageCall implements AutoCloseable {
         return ShardLogs.isLarge(asked.bytesMax)
                 ? logs.onPool(asked.tenant, SENDER_COPIES * Allocator.sizeOf(asked.bytesMax), afterWait, read)
                 : logs.onPool(asked.tenant, read);
+    }
+
+    /** The watches of other nodes share their pass of the log too, unless they keep up. */
+    private static RecordReader readerOf(ShardLogs logs, Store store, Request asked) {
+        boolean isBehind = store.revision() - asked.position > BEHIND_MICROS;
+        return isBehind && asked.interest.kind() == Interest.Kind.CHANGES
+                ? logs.node.excerpts().readerOf(store)
+                : RecordReader.DIRECT;
     }
 
     boolean hasEnded() {

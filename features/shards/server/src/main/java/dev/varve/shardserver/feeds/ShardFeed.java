@@ -132,7 +132,7 @@ final class ShardFeed extends LogFeed {
             closeLocal();
             closeCall();
             waiting = new AtomicBoolean();
-            local = new LocalLog(logs, replica, keys, position, part);
+            local = new LocalLog(logs, replica, keys, position, part, owner::readerOf);
         }
         return local;
     }
@@ -153,6 +153,7 @@ final class ShardFeed extends LogFeed {
     @Override
     public boolean next(WriteVisitor visitor) {
         LocalLog log = local;
+        passedRecords = 1;
         if (log == null) {
             return nextOfPage(visitor);
         }
@@ -167,6 +168,7 @@ final class ShardFeed extends LogFeed {
             readElsewhere(e);
             return false;
         }
+        passedRecords = log.passedRecords();
         follow(log);
         return true;
     }

@@ -16,6 +16,7 @@ import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.feeds.RangeLogs;
+import dev.varve.service.feeds.RecordReader;
 import dev.varve.service.feeds.Refusal;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
@@ -69,7 +70,7 @@ class FeedBytesTest {
             store.delete(bytes("k1"));
             store.deleteRange(new KeyRange(bytes("k"), bytes("l")));
             ShardLogs logs = new ShardLogs(new NodeLogs(served, new ReadPool(Runnable::run, 1)), Shards.of(served));
-            try (LocalLog log = new LocalLog(logs, served.replica(), asked.keys(), 0, 0)) {
+            try (LocalLog log = new LocalLog(logs, served.replica(), asked.keys(), 0, 0, _ -> RecordReader.DIRECT)) {
                 log.refresh();
                 pages.add(LogPage.encode(log, asked.interest(), asked.bytesMax(), () -> 0));
             }
