@@ -96,7 +96,7 @@ public final class RequestMemory {
         budget.hurry(waiter, budget.capacity());
     }
 
-    /** The most that all shared {@linkplain GrowthPermit permits} cover. Beside that much, a request counts as alone. */
+    /** The most that all shared {@linkplain GrowthPermit permits} cover. A request beside that counts as alone. */
     public long sharedBytes() {
         return sharedBytes;
     }
