@@ -8,7 +8,6 @@ import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.http.options.Timeouts;
 import dev.varve.redisserver.resp.RedisSocket;
-import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.memory.Account;
@@ -30,6 +29,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -61,13 +61,20 @@ class ReplyMemoryTest {
     }
 
     private void start(Path directory, long requestBytes, long heapBytes) throws IOException {
-        start(directory, requestBytes, heapBytes, Environment.system().ticker());
+        start(
+                directory,
+                options -> options,
+                requestBytes,
+                heapBytes,
+                Environment.system().ticker());
     }
 
-    private void start(Path directory, long requestBytes, long heapBytes, Ticker ticker) throws IOException {
+    private void start(
+            Path directory, UnaryOperator<ServerOptions.Builder> more, long requestBytes, long heapBytes, Ticker ticker)
+            throws IOException {
         Environment real = Environment.system();
         server = VarveServer.start(
-                ServerOptions.builder(directory)
+                more.apply(ServerOptions.builder(directory))
                         .http("127.0.0.1", 0)
                         .resp(new ClusterSettings.Address("127.0.0.1", 0))
                         .requestMemoryBytes(requestBytes)
@@ -97,20 +104,21 @@ class ReplyMemoryTest {
     @Test
     void theLeastMemoryForRequestsTakesAGetsetOfTheValueLimit(@TempDir Path directory) throws IOException {
         stop();
-        start(directory, ServerOptions.largestBodyBytes(StoreOptions.defaults()), 96 * MIB);
-        first.call("SET", "a", VALUE);
+        String value = VALUE.repeat(2);
+        start(directory, options -> options.maxValueBytes(value.length()), value.length(), 128 * MIB, Ticker.system());
+        first.call("GETSET", "a", value);
 
-        assertThat(sendAtOnce(2, List.of("GETSET", "a", VALUE))).allMatch(reply -> reply.contains(VALUE));
+        assertThat(sendAtOnce(1, List.of("GETSET", "a", value))).allMatch(reply -> reply.contains(value));
     }
 
-    /** The keys of each command take 1 MB, and the reply 12. */
+    /** The keys of each command take 3 MB, and the reply 12. */
     @Test
     void manyLargeMgetsWaitForTheirMemory() throws IOException {
-        first.call("SET", "a", VALUE.substring(0, 3000));
+        first.call("SET", "a", VALUE.substring(0, 1000));
         List<String> command = new ArrayList<>(List.of("MGET"));
-        command.addAll(Collections.nCopies(4000, "a"));
+        command.addAll(Collections.nCopies(12_000, "a"));
 
-        assertThat(sendAtOnce(16, command)).allMatch(reply -> reply.startsWith("*4000"));
+        assertThat(sendAtOnce(16, command)).allMatch(reply -> reply.startsWith("*12000"));
     }
 
     @ParameterizedTest
@@ -198,7 +206,7 @@ class ReplyMemoryTest {
     void aCommandThatGetsNoMemoryBeforeItsDeadlineKeepsItsConnection(@TempDir Path directory) throws IOException {
         stop();
         AtomicLong skippedNanos = new AtomicLong();
-        start(directory, 32 * MIB, 96 * MIB, () -> System.nanoTime() + skippedNanos.get());
+        start(directory, options -> options, 32 * MIB, 96 * MIB, () -> System.nanoTime() + skippedNanos.get());
         Allocator allocator = Accounts.of(server);
         try (Account others = allocator.open(Purpose.REQUEST)) {
             others.charge(allocator.sureBytes(Purpose.REQUEST));
