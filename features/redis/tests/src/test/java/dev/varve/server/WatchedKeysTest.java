@@ -146,7 +146,10 @@ class WatchedKeysTest {
             try (RedisSocket client = cluster.redis(cluster.leader(0).equals("a") ? "b" : "a");
                     RedisSocket other = cluster.redis("c")) {
                 checkChanges(client, other);
-                checkThrough(client, other, cluster::enable);
+                run(client, "WATCH a q");
+                run(client, VISITS.getFirst());
+                cluster.enable(); // The first shard begins with a gap, which ends every WATCH.
+                assertThat(commits(client)).isFalse();
                 checkThrough(client, other, () -> cluster.split("m"));
                 checkChanges(client, other);
                 try (RedisSocket outsider = cluster.redis(cluster.without(cluster.shardOf("q")))) {
