@@ -227,12 +227,12 @@ class ReplyMemoryTest {
     @Test
     void aReplyThatCannotFitBesideItsArgumentsGetsAFinalError(@TempDir Path directory) throws IOException {
         stop();
-        start(directory, 24 * MIB, 96 * MIB);
-        first.call("SET", "a", VALUE.substring(0, 7 * MIB));
+        start(directory, 29 * MIB, 96 * MIB); // A reply gets 18.1 MiB, and 32.6 together with the arguments.
+        first.call("SET", "a", VALUE.substring(0, 6 * MIB - 1000));
         first.call("MULTI");
-        first.call("HEXISTS", "hash", VALUE.substring(0, 7 * MIB));
-        first.call("HEXISTS", "hash", VALUE.substring(0, 7 * MIB));
-        first.call("MGET", "a", "a");
+        first.call("HEXISTS", "hash", VALUE.substring(1000));
+        first.call("HEXISTS", "hash", VALUE.substring(1000));
+        first.call("MGET", "a", "a", "a");
         assertThat(first.call("EXEC")).contains("-ERR ", "beside the command's arguments", "--memory");
     }
 
