@@ -121,6 +121,17 @@ class ColdBatchesTest {
         assertFewWaits(count);
     }
 
+    /** Members have no values, so only the blocks of a large set are cold. */
+    @Test
+    void membersOfASet() throws IOException {
+        redis.send("EVAL \"for i = 0, 19999 do redis.call('sadd', 's', string.rep('m', 100) .. i) end\" 0\r\n");
+        assertThat(redis.line()).doesNotStartWith("-");
+        fill("SADD s", 1);
+        assertThat(count("SMISMEMBER s " + each("m".repeat(100) + "#", 100, " "), ":1"))
+                .isEqualTo(100);
+        assertFewWaits(100);
+    }
+
     @ParameterizedTest
     @CsvSource({
         "SET k#, GET k#, vvv",

@@ -42,8 +42,13 @@ final class SetCommands {
                 .write("smove", 4, Keys.FIRST_TWO, SetCommands::smove, FAST)
                 .write("spop", -2, Keys.FIRST, SetCommands::spop, FAST, TAKES)
                 .read("scard", 2, Keys.FIRST, (call, out) -> Members.size(call, out, KeyType.SET), FAST)
-                .read("sismember", 3, Keys.FIRST, (call, out) -> Members.contains(call, out, KeyType.SET), FAST)
-                .read("smismember", -3, Keys.FIRST, SetCommands::smismember, FAST)
+                .read(
+                        "sismember",
+                        3,
+                        Keys.FIRST,
+                        ofNames((call, out) -> Members.contains(call, out, KeyType.SET)),
+                        FAST)
+                .read("smismember", -3, Keys.FIRST, ofNames(SetCommands::smismember), FAST)
                 .read("smembers", 2, Keys.FIRST, SetCommands::smembers)
                 .read("srandmember", -2, Keys.FIRST, SetCommands::srandmember)
                 .read("sscan", -3, Keys.FIRST, (call, out) -> MemberScan.reply(call, out, KeyType.SET))
