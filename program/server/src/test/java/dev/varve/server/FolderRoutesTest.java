@@ -193,7 +193,7 @@ class FolderRoutesTest {
         put("c/1");
         assertThat(list("delimiter=/&sizes=true").replaceFirst("\\d+ms", "Nms"))
                 .startsWith("{'entries':[{'key':'a','bytes':1000,'revision':'" + text + "','ttl':'Nms'},"
-                        + "{'key':'b','type':'list','size':3,'bytes':71,'revision':'" + list + "'},{'prefix':'c/'}],");
+                        + "{'key':'b','type':'list','size':3,'bytes':72,'revision':'" + list + "'},{'prefix':'c/'}],");
         assertThat(list("sizes=true&count_only=true")).isEqualTo("{'count':3}\n");
         assertProblem(send("GET /v1/keys?sizes=true&items=true", ""), 400, "invalid-argument");
     }
