@@ -35,7 +35,9 @@ class UnansweredCallsTest {
                 return new CompletableFuture<>();
             });
 
-            CompletableFuture.allOf(Stream.generate(() -> ask(asking, follower))
+            // With a later deadline, a question could take the place of one that has timed out.
+            Deadline common = asking.in(1000);
+            CompletableFuture.allOf(Stream.generate(() -> ask(asking, follower, common))
                             .limit(2 * PLACES)
                             .toArray(CompletableFuture<?>[]::new))
                     .join();
@@ -47,11 +49,11 @@ class UnansweredCallsTest {
 
     private static void awaitAnswer(InProcessCluster cluster, Peers asking, String node) {
         cluster.node(node).host().serve(QUESTION, CompletableFuture::completedFuture);
-        InProcessCluster.until(node + " answers", () -> ask(asking, node).join());
+        InProcessCluster.until(
+                node + " answers", () -> ask(asking, node, asking.in(1000)).join());
     }
 
-    private static CompletableFuture<Boolean> ask(Peers asking, String node) {
-        Deadline deadline = asking.in(1000);
+    private static CompletableFuture<Boolean> ask(Peers asking, String node, Deadline deadline) {
         return asking.tasks()
                 .start(() -> asking.call(node, NodeHost.NODE, QUESTION, Empty.EMPTY, deadline))
                 .handle((_, failure) -> failure == null);
