@@ -1,6 +1,7 @@
 package dev.varve.sequencer;
 
 import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.Operation;
 import dev.varve.sequencer.operations.Result;
 import dev.varve.sequencer.shards.Descriptor;
@@ -135,6 +136,35 @@ public record Command(
             }
         }
         return bytes;
+    }
+
+    /** Returns whether this has only conditions. It then writes nothing, not even its name. */
+    public boolean onlyChecks() {
+        return !conditions.isEmpty() && operations.isEmpty() && changes.isEmpty();
+    }
+
+    /** Returns whether this is a batch that nodes of 0.6.0 would not understand. */
+    public boolean needsLevelTen() {
+        if (onFailure != OnFailure.ABORT) {
+            return false;
+        }
+        for (int i = 0; i < conditions.size(); i++) {
+            if (conditions.get(i) instanceof Condition.Unchanged) {
+                return true;
+            }
+        }
+        for (int i = 0; i < operations.size(); i++) {
+            boolean isKnown = switch (operations.get(i)) {
+                case Operation.Add add -> add.ifNew().equals(Expiry.NEVER);
+                case Operation.Set set -> set.isExpiringPut();
+                case UploadStep.Finish finish -> finish.timeToLiveMicros() != UploadStep.Finish.KEEP;
+                case Operation other -> other instanceof EncodedOperation;
+            };
+            if (!isKnown) {
+                return true;
+            }
+        }
+        return onlyChecks();
     }
 
     /** Returns whether the operation at an index begins a further step; see {@link #steps}. */

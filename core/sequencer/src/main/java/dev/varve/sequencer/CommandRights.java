@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Checks whether a user may send a command. Every key that the command names needs the right to write, those of its
  * conditions too. Keys that a transaction only reads or watches need the right to read, as in Redis. So do
- * those of a {@link Condition.Unchanged}.
+ * those of a {@link Condition.Unchanged}, and of a command that has only conditions.
  */
 public final class CommandRights {
 
@@ -32,7 +32,9 @@ public final class CommandRights {
         if (user == null) {
             return unauthenticated();
         }
-        Right.Kind ofCondition = command.onFailure() == Command.OnFailure.ABORT ? Right.Kind.WRITE : Right.Kind.READ;
+        Right.Kind ofCondition = command.onFailure() == Command.OnFailure.ABORT && !command.onlyChecks()
+                ? Right.Kind.WRITE
+                : Right.Kind.READ;
         for (int i = 0; i < command.conditions().size(); i++) {
             Condition condition = command.conditions().get(i);
             Right.Kind needed = condition instanceof Condition.Unchanged ? Right.Kind.READ : ofCondition;

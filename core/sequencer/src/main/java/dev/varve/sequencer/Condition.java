@@ -2,7 +2,6 @@ package dev.varve.sequencer;
 
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
-import java.util.Arrays;
 
 /**
  * A condition that must hold for a {@link Command} to take effect. The arrays are not copied. The caller
@@ -31,7 +30,7 @@ public sealed interface Condition {
      * cluster it needs level 10.
      *
      * @param revision is compared with commit revisions. Each shard of the range must have reached it, and must have no
-     *     unfinished write of these keys that can commit at or below it
+     *     unfinished write of these keys that can commit at or below it. A negative one is too old to tell
      */
     record Unchanged(KeyRange range, long revision) implements Condition {
 
@@ -47,12 +46,7 @@ public sealed interface Condition {
 
         /** Returns whether the range has only its start. */
         public boolean isOfKey() {
-            byte[] key = key();
-            byte[] end = range.end();
-            return end != null
-                    && end.length == key.length + 1
-                    && end[key.length] == 0
-                    && Arrays.equals(key, 0, key.length, end, 0, key.length);
+            return range.isOneKey();
         }
     }
 }

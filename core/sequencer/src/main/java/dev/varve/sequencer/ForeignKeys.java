@@ -1,5 +1,6 @@
 package dev.varve.sequencer;
 
+import dev.varve.sequencer.operations.UnchangedCount;
 import dev.varve.sequencer.operations.UnchangedSince;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
@@ -45,8 +46,8 @@ public interface ForeignKeys {
     /** Walks one of these parts, which the command holds. */
     StoredCursor scan(KeyRange part, StoredKeys own);
 
-    /** Asks other shards about locked ranges. Returns the index of the first that has changed, or else their number. */
-    int countUnchanged(List<UnchangedSince> questions);
+    /** Asks other shards about locked ranges. */
+    UnchangedCount countUnchanged(List<UnchangedSince> questions);
 
     // ---- Large writes, for a run that spans shards ----
 

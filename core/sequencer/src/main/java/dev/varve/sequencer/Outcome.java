@@ -14,7 +14,7 @@ public sealed interface Outcome {
     /**
      * All conditions held. The changes are visible to reads, and as durable as was asked.
      *
-     * @param revision the revision of the write; 0 if the operations have changed nothing
+     * @param revision the revision of the write; 0 if the command has changed nothing
      * @param results one for each operation. Empty if the answer repeats an earlier one, and they are not remembered
      */
     record Committed(long revision, List<Result> results) implements Outcome {
@@ -29,9 +29,19 @@ public sealed interface Outcome {
      * A condition did not hold, and nothing was changed.
      *
      * @param condition the index of the first condition that did not hold
-     * @param keyRevision the committed revision of its {@linkplain Condition#key key}, or 0 if the key does not exist
+     * @param keyRevision the committed revision of its {@linkplain Condition#key key}, or 0 if the key does not exist;
+     *     or {@link #TOO_OLD}
      */
-    record ConditionFailed(int condition, long keyRevision) implements Outcome {}
+    record ConditionFailed(int condition, long keyRevision) implements Outcome {
+
+        /** The revision of a {@link Condition.Unchanged} is too old to tell whether its keys have changed. */
+        public static final long TOO_OLD = -1;
+
+        /** See {@link #TOO_OLD}. */
+        public boolean isTooOld() {
+            return keyRevision == TOO_OLD;
+        }
+    }
 
     /** The command has failed. {@link StoreException#outcomeUnknown} tells whether its changes may still appear. */
     record Failed(StoreException failure) implements Outcome {}

@@ -501,7 +501,7 @@ public final class PendingCommand implements WriteCallback {
 
     /** Encodes the changes if they depend on no decision and need no memory. Called before the lock is taken. */
     void encodeEarly(Proposer proposer) {
-        if (!huge && !hasOperations()) {
+        if (!huge && !hasOperations() && !command.onlyChecks()) {
             effects = encode(proposer, command.changes(), note);
         }
     }

@@ -10,6 +10,7 @@ import dev.varve.sequencer.collections.RowSource;
 import dev.varve.sequencer.collections.StoredCounts;
 import dev.varve.sequencer.collections.StoredRows;
 import dev.varve.sequencer.operations.ScanLimit;
+import dev.varve.sequencer.operations.UnchangedCount;
 import dev.varve.sequencer.operations.UnchangedSince;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
@@ -749,7 +750,7 @@ final class PriorState extends RunMemory {
     }
 
     @Override
-    public long countUnchanged(List<UnchangedSince> questions) {
+    public UnchangedCount countUnchanged(List<UnchangedSince> questions) {
         return new UnchangedCheck(this).countUnchanged(questions);
     }
 

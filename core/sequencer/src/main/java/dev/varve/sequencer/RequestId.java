@@ -1,6 +1,7 @@
 package dev.varve.sequencer;
 
 import dev.varve.sequencer.operations.EncodedOperation;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.Operation;
 import dev.varve.sequencer.users.User;
 import dev.varve.storage.Mutation;
@@ -158,7 +159,10 @@ public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal
         boolean aborts = command.onFailure() == Command.OnFailure.ABORT;
         for (Operation operation : command.operations()) {
             switch (operation) {
-                case Operation.Add add when aborts -> add(digest, "Increment", add.key(), bytes(add.by()));
+                case Operation.Add add
+                when aborts && add.ifNew().equals(Expiry.NEVER) -> add(digest, "Increment", add.key(), bytes(add.by()));
+                case Operation.Add add
+                when aborts -> add(digest, "ExpiringIncrement", add.key(), bytes(add.by()), bytes(add.ifNew()));
                 case Operation.Set set
                 when aborts && set.isExpiringPut() ->
                     add(
@@ -167,6 +171,18 @@ public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal
                             set.key(),
                             set.value(),
                             bytes(set.expiry().encode()));
+                case Operation.Set set
+                when aborts && set.isUnconditional() -> add(digest, "Set", set.key(), set.value(), bytes(set.expiry()));
+                case Operation.Expire expire
+                when aborts && expire.isUnconditional() -> add(digest, "Expire", expire.key(), bytes(expire.expiry()));
+                case Operation.Delete delete
+                when aborts && delete.isUnconditional() -> add(digest, "DeleteInOrder", delete.key());
+                case Operation.DeleteRange delete
+                when aborts -> {
+                    add(digest, "DeleteRangeInOrder");
+                    add(digest, delete.range().start());
+                    add(digest, delete.range().end());
+                }
                 case UploadStep.Finish finish
                 when aborts -> { // A repetition has another generation.
                     add(digest, "Upload", finish.key(), bytes(finish.timeToLiveMicros()));
@@ -177,6 +193,10 @@ public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal
             }
         }
         return Arrays.copyOf(digest.digest(), FINGERPRINT_BYTES);
+    }
+
+    private static byte[] bytes(Expiry expiry) {
+        return expiry.equals(Expiry.NEVER) ? new byte[0] : bytes(expiry.encode());
     }
 
     private static byte[] bytes(long number) {

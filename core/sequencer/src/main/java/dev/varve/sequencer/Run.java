@@ -108,7 +108,9 @@ public final class Run {
         try {
             if (isNew() && conditionsHold()) {
                 prior.replaces(command.changes());
-                if (command.operations().isEmpty()) {
+                if (command.onlyChecks()) {
+                    answer = new Outcome.Committed(0);
+                } else if (command.operations().isEmpty()) {
                     encodeChanges();
                 } else {
                     applyOperations();
@@ -297,11 +299,13 @@ public final class Run {
      * answer even if the network has delayed it. A remembered answer must not rest on a write that may still fail.
      */
     private void refuse(int condition, PriorState.Key key) {
-        Outcome.ConditionFailed refusal = new Outcome.ConditionFailed(condition, key.committedRevision());
+        boolean isTooOld = unchanged != null && unchanged.isTooOld(condition);
+        Outcome.ConditionFailed refusal = new Outcome.ConditionFailed(
+                condition, isTooOld ? Outcome.ConditionFailed.TOO_OLD : key.committedRevision());
         RequestId id = command.request();
         if (id == null || note == null) {
             answer = refusal;
-            writer = key.exists ? key.writer : null;
+            writer = key.exists && !isTooOld ? key.writer : null;
         } else {
             prior.requireCommitted(key);
             RequestRecord refused = note.refused(id, condition, refusal.keyRevision());

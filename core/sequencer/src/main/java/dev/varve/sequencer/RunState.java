@@ -2,6 +2,7 @@ package dev.varve.sequencer;
 
 import dev.varve.sequencer.collections.ReadCosts;
 import dev.varve.sequencer.operations.KeyView;
+import dev.varve.sequencer.operations.UnchangedCount;
 import dev.varve.sequencer.operations.UnchangedSince;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
@@ -41,8 +42,8 @@ public interface RunState extends ReadCosts {
     /** Returns whether a committed key that a scan has met has expired. */
     boolean isGone(StoredCursor at);
 
-    /** Answers questions about locked keys of this shard. Returns how many have the answer yes, up to the first no. */
-    long countUnchanged(List<UnchangedSince> questions);
+    /** Answers questions about locked keys of this shard. */
+    UnchangedCount countUnchanged(List<UnchangedSince> questions);
 
     /** Notes that the run deletes a range. Of its overdue keys, as many expire first as fit into one write. */
     void replaces(KeyRange range);

@@ -75,6 +75,11 @@ public interface StateReader {
         return true;
     }
 
+    /** See {@link RecentDeletes#listsAllAfter}. Never waits. */
+    default boolean listsDeletesAfter(long revision) {
+        return true;
+    }
+
     /** See {@link LostRevisions#contain}. Never waits. */
     default boolean mayHaveLost(long revision) {
         return false;

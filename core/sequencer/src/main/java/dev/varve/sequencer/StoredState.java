@@ -137,6 +137,11 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public boolean listsDeletesAfter(long revision) {
+        return state.recentDeletes().listsAllAfter(revision);
+    }
+
+    @Override
     public boolean mayHaveLost(long revision) {
         return LostRevisions.contain(state, revision);
     }

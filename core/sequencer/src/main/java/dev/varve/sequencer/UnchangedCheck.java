@@ -1,6 +1,7 @@
 package dev.varve.sequencer;
 
 import dev.varve.sequencer.collections.StoredRows;
+import dev.varve.sequencer.operations.UnchangedCount;
 import dev.varve.sequencer.operations.UnchangedSince;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.storage.KeyRange;
@@ -36,6 +37,9 @@ final class UnchangedCheck {
     private final List<Asked> own = new ArrayList<>(0);
     private final List<Asked> foreign = new ArrayList<>(0);
 
+    /** The index of a condition that fails since its revision is too old to tell, or -1. */
+    private int tooOld = -1;
+
     UnchangedCheck(PriorState prior) {
         this.prior = prior;
     }
@@ -45,6 +49,8 @@ final class UnchangedCheck {
         long revision = condition.revision();
         if (condition.range().isEmpty()) {
             return true;
+        } else if (revision < 0) {
+            return failAsTooOld(index);
         } else if (!condition.isOfKey()) {
             prior.claim(List.of(condition.range()));
             return prior.parts(condition.range()).stream()
@@ -52,12 +58,22 @@ final class UnchangedCheck {
         }
         prior.requireCommitted(first); // The revision may be that of a replica which has applied the write.
         if (first.exists) {
-            return first.committedRevision() <= revision && !mayHaveLost(condition);
+            return first.committedRevision() <= revision && (!mayHaveLost(condition) || failAsTooOld(index));
         } else if (first.deadlineMicros != 0) {
             expire(first);
             return false;
         }
         return mayHold(index, new UnchangedSince(condition.range(), revision, true));
+    }
+
+    private boolean failAsTooOld(int index) {
+        tooOld = index;
+        return false;
+    }
+
+    /** Returns whether the first condition that does not hold has a revision that is too old to tell. */
+    boolean isTooOld(int index) {
+        return index == tooOld;
     }
 
     /** A key that a recovery has rolled back has an old revision. Its lock tells that for another shard. */
@@ -76,10 +92,11 @@ final class UnchangedCheck {
     }
 
     private boolean mayHoldHere(int index, UnchangedSince question) {
-        if (prior.state.mayHaveLost(question.revision())
-                || prior.state.mayHaveDeleted(
-                        question.range(), question.revision(), () -> prior.spend(PAGE_STEPS, 0))) {
-            return false;
+        long revision = question.revision();
+        if (prior.state.mayHaveLost(revision)) {
+            return failAsTooOld(index);
+        } else if (prior.state.mayHaveDeleted(question.range(), revision, () -> prior.spend(PAGE_STEPS, 0))) {
+            return !prior.state.listsDeletesAfter(revision) && failAsTooOld(index);
         } else if (!question.isAbsent()) {
             own.add(new Asked(index, question));
         }
@@ -93,22 +110,24 @@ final class UnchangedCheck {
             return held;
         }
         prior.beforeDisk();
-        int count = Objects.requireNonNull(prior.foreign)
+        UnchangedCount count = Objects.requireNonNull(prior.foreign)
                 .countUnchanged(foreign.stream().map(Asked::question).toList());
         prior.afterDisk();
-        return count == foreign.size() ? held : Math.min(held, foreign.get(count).index);
+        int failed = count.held() == foreign.size() ? held : foreign.get(count.held()).index;
+        if (failed < held && count.isTooOld()) {
+            tooOld = failed;
+        }
+        return Math.min(held, failed);
     }
 
-    /**
-     * Answers questions about keys of this shard, which a lock holds, and no pending write changes. Returns how many
-     * have the answer yes, up to the first no.
-     */
-    int countUnchanged(List<UnchangedSince> questions) {
+    /** Answers questions about keys of this shard, which a lock holds, and no pending write changes. */
+    UnchangedCount countUnchanged(List<UnchangedSince> questions) {
         int passed = 0;
         while (passed < questions.size() && mayHoldHere(passed, questions.get(passed))) {
             passed++;
         }
-        return countHeld(passed);
+        int held = countHeld(passed);
+        return new UnchangedCount(held, isTooOld(held));
     }
 
     /**

@@ -106,7 +106,7 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
      *
      * @param shift the binary logarithm of the size of a chunk
      * @param chunkCount the number of chunks that are not empty
-     * @param timeToLiveMicros 0 for none, or {@link #AFTER_SET}
+     * @param timeToLiveMicros 0 for none, {@link #KEEP} or {@link #AFTER_SET}
      * @param digest stands for the value in the fingerprint of a named request. Nodes do not send it to each other
      */
     record Finish(
@@ -125,6 +125,9 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
          */
         public static final long AFTER_SET = -1;
 
+        /** The key keeps its deadline. Needs level 10. */
+        public static final long KEEP = -2;
+
         private static final byte KIND = 2;
 
         @Override
@@ -132,7 +135,9 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
             WriteView view = (WriteView) keys;
             leaveQuota(this, view.prior());
             if (timeToLiveMicros != AFTER_SET) {
-                Expiry expiry = timeToLiveMicros == 0 ? Expiry.NEVER : Expiry.in(timeToLiveMicros);
+                Expiry expiry = timeToLiveMicros == 0
+                        ? Expiry.NEVER
+                        : timeToLiveMicros == KEEP ? Expiry.KEEP : Expiry.in(timeToLiveMicros);
                 var _ = new Operation.Set(key, new byte[0], expiry).apply(view);
             }
             StoredValue placeholder = view.hasChanged(key) ? view.find(key) : null;

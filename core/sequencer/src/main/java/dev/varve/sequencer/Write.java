@@ -2,24 +2,26 @@ package dev.varve.sequencer;
 
 import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.Operation;
+import dev.varve.sequencer.operations.Result;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Mutation;
 import dev.varve.storage.WriteBatch;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Iterator;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Builds a {@link Command}: changes that are made together, under one revision, if all conditions hold. If several
- * plain changes have the same key, the last one counts. The arrays are kept, not copied: they must not change
- * afterwards. Not thread-safe.
+ * plain changes have the same key, the last one counts. Any other key that is changed twice needs {@link #inOrder}. The
+ * arrays are kept, not copied: they must not change afterwards. Not thread-safe.
  */
 public final class Write {
 
-    private final WriteBatch changes = new WriteBatch();
+    private WriteBatch changes = new WriteBatch();
     private List<Operation> operations = List.of();
     private List<Condition> conditions = List.of();
     private Command.OnFailure onFailure = Command.OnFailure.ABORT;
@@ -27,15 +29,28 @@ public final class Write {
     private @Nullable WaitObserver observer;
     private @Nullable BitSet steps;
 
+    /** The indexes of the operations among all changes; null as long as no plain change precedes or follows one. */
+    private @Nullable BitSet operationIndexes;
+
     /** Sets the value of a key. */
     public Write put(byte[] key, byte[] value) {
-        changes.put(key, value);
+        plain().put(key, value);
         return this;
     }
 
     /** Sets the value of a key that expires after a time. */
     public Write put(byte[] key, byte[] value, Duration timeToLive) {
-        return add(new Operation.Set(key, value, Expiry.in(TimeUnit.MICROSECONDS.convert(timeToLive))));
+        return put(key, value, Expiry.in(timeToLive));
+    }
+
+    /** Sets the value of a key, and sets, keeps or removes its deadline. */
+    public Write put(byte[] key, byte[] value, Expiry expiry) {
+        return expiry.equals(Expiry.NEVER) ? put(key, value) : add(new Operation.Set(key, value, expiry));
+    }
+
+    /** Changes the deadline of a key, if that exists. */
+    public Write expire(byte[] key, Expiry expiry) {
+        return add(new Operation.Expire(key, expiry));
     }
 
     /** Adds a number to a counter. The result has its new value. */
@@ -43,10 +58,73 @@ public final class Write {
         return add(new Operation.Add(key, by));
     }
 
+    /** Like {@link #increment(byte[], long)}. The counter gets a deadline if this creates it. */
+    public Write increment(byte[] key, long by, Expiry ifNew) {
+        return add(new Operation.Add(key, by, ifNew));
+    }
+
     /** Adds an operation. The outcome has a result for each one, also for each increment and each expiring put. */
     public Write add(Operation operation) {
+        if (changes.size() > 0) {
+            operationIndexes().set(size());
+        }
         operations = with(operations, operation);
         return this;
+    }
+
+    /** Returns the batch for the next plain change. */
+    private WriteBatch plain() {
+        if (!operations.isEmpty()) {
+            var _ = operationIndexes();
+        }
+        return changes;
+    }
+
+    private BitSet operationIndexes() {
+        if (operationIndexes == null) {
+            operationIndexes = new BitSet();
+            operationIndexes.set(0, operations.size());
+        }
+        return operationIndexes;
+    }
+
+    /**
+     * Lets the changes of the finished write apply in the order of their calls. If it has a {@link #repeatedKey}, each
+     * plain change becomes an operation, which needs level 10.
+     */
+    public Write inOrder() {
+        if (changes.size() == 0 || repeatedKey() == null) {
+            return this;
+        }
+        Iterator<Operation> given = operations.iterator();
+        Iterator<Mutation> plain = changes.mutations().iterator();
+        List<Operation> all = new ArrayList<>(size());
+        for (int i = 0; i < size(); i++) {
+            all.add(operationIndexes().get(i) ? given.next() : asOperation(plain.next()));
+        }
+        operations = all;
+        changes = new WriteBatch();
+        operationIndexes = null;
+        return this;
+    }
+
+    private static Operation asOperation(Mutation change) {
+        return switch (change) {
+            case Mutation.OfValue put -> new Operation.Set(put.key(), put.value());
+            case Mutation.Delete delete -> new Operation.Delete(delete.key(), null);
+            case Mutation.DeleteRange delete -> new Operation.DeleteRange(delete.range());
+        };
+    }
+
+    /** Returns the result of each change, in the order of the calls. A plain change may have null. */
+    public List<@Nullable Result> resultsByChange(List<Result> results) {
+        Iterator<Result> next = results.iterator();
+        List<@Nullable Result> all = new ArrayList<>(size());
+        for (int i = 0; i < size(); i++) {
+            boolean isOperation = operationIndexes == null ? !operations.isEmpty() : operationIndexes.get(i);
+            all.add(isOperation ? next.next() : null);
+        }
+        return all;
     }
 
     /**
@@ -62,13 +140,13 @@ public final class Write {
 
     /** Deletes a key, whether it exists or not. */
     public Write delete(byte[] key) {
-        changes.delete(key);
+        plain().delete(key);
         return this;
     }
 
     /** Deletes every key of a range. */
     public Write deleteRange(KeyRange range) {
-        changes.deleteRange(range);
+        plain().deleteRange(range);
         return this;
     }
 
@@ -136,6 +214,11 @@ public final class Write {
     /** The number of changes. */
     public int size() {
         return changes.size() + operations.size();
+    }
+
+    /** Returns whether there is neither a change nor a condition. */
+    public boolean isEmpty() {
+        return size() == 0 && conditions.isEmpty();
     }
 
     /** Returns the command. It shares the plain changes with this builder. */

@@ -157,8 +157,9 @@ public final class WriteSequencer {
         PendingCommand pending;
         do {
             try {
+                RequestRecord note = command.onlyChecks() ? null : requests.note(command);
                 pending = new PendingCommand(
-                        this, state, command, requests.note(command), durability, deadlineNanos, callback, isCrowded());
+                        this, state, command, note, durability, deadlineNanos, callback, isCrowded());
                 pending.encodeEarly(proposer);
                 pending.earlyKeys = EarlyLookups.make(command, state);
             } catch (StoreException e) {

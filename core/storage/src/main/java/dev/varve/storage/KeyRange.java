@@ -58,6 +58,15 @@ public record KeyRange(byte @Nullable [] start, byte @Nullable [] end) {
         return start != null && end != null && Arrays.compareUnsigned(start, end) >= 0;
     }
 
+    /** True if only {@code start} can belong to the range. */
+    public boolean isOneKey() {
+        return start != null
+                && end != null
+                && end.length == start.length + 1
+                && end[start.length] == 0
+                && Arrays.equals(start, 0, start.length, end, 0, start.length);
+    }
+
     /** True if {@code key} belongs to the range. */
     public boolean contains(byte[] key) {
         return (start == null || Arrays.compareUnsigned(key, start) >= 0)

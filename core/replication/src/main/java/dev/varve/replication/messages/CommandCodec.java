@@ -39,6 +39,11 @@ public final class CommandCodec {
     private static final int EXPIRING_PUT = 5;
     private static final int TRANSACTION = 6;
     private static final int ENCODED = 7;
+    private static final int PUT_IN_ORDER = 8;
+    private static final int DELETE_IN_ORDER = 9;
+    private static final int DELETE_RANGE_IN_ORDER = 10;
+    private static final int EXPIRE = 11;
+    private static final int EXPIRING_INCREMENT = 12;
     private static final int COMMITTED = 1;
     private static final int CONDITION_FAILED = 2;
     private static final int FAILED = 3;
@@ -134,13 +139,27 @@ public final class CommandCodec {
 
     private static void change(BodyWriter out, Operation operation) {
         switch (operation) {
-            case Operation.Add add -> out.u8(INCREMENT).shortBytes(add.key()).i64(add.by());
+            case Operation.Add add
+            when add.ifNew().equals(Expiry.NEVER) ->
+                out.u8(INCREMENT).shortBytes(add.key()).i64(add.by());
+            case Operation.Add add ->
+                OperationCodec.expiry(
+                        out.u8(EXPIRING_INCREMENT).shortBytes(add.key()).i64(add.by()), add.ifNew());
             case Operation.Set set
             when set.isExpiringPut() ->
                 out.u8(EXPIRING_PUT)
                         .shortBytes(set.key())
                         .longBytes(set.value())
                         .i64(set.expiry().encode());
+            case Operation.Set set
+            when set.isUnconditional() ->
+                OperationCodec.expiry(out.u8(PUT_IN_ORDER).shortBytes(set.key()).longBytes(set.value()), set.expiry());
+            case Operation.Delete delete
+            when delete.isUnconditional() -> out.u8(DELETE_IN_ORDER).shortBytes(delete.key());
+            case Operation.DeleteRange delete -> out.u8(DELETE_RANGE_IN_ORDER).range(delete.range());
+            case Operation.Expire expire
+            when expire.isUnconditional() ->
+                OperationCodec.expiry(out.u8(EXPIRE).shortBytes(expire.key()), expire.expiry());
             case EncodedOperation encoded -> out.u8(ENCODED).operation(encoded);
             default -> throw new IllegalArgumentException("nodes send this operation only in a transaction");
         }
@@ -181,6 +200,12 @@ public final class CommandCodec {
                     write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.decode(in.i64())));
                 case TRANSACTION -> transaction = OperationCodec.readOperations(in, decoder);
                 case ENCODED -> write.add(decoder.decode(in.longSlice()));
+                case PUT_IN_ORDER ->
+                    write.add(new Operation.Set(in.shortBytes(), in.longBytes(), OperationCodec.expiry(in)));
+                case DELETE_IN_ORDER -> write.add(new Operation.Delete(in.shortBytes(), null));
+                case DELETE_RANGE_IN_ORDER -> write.add(new Operation.DeleteRange(in.range()));
+                case EXPIRE -> write.expire(in.shortBytes(), OperationCodec.expiry(in));
+                case EXPIRING_INCREMENT -> write.increment(in.shortBytes(), in.i64(), OperationCodec.expiry(in));
                 default -> throw new IllegalArgumentException("unknown kind of change: " + kind);
             }
         }

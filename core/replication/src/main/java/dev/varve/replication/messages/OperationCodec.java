@@ -53,7 +53,9 @@ final class OperationCodec {
                     out.u8(APPEND).shortBytes(append.key()).longBytes(append.suffix());
                 case Operation.WriteAt write ->
                     out.u8(WRITE_AT).shortBytes(write.key()).i64(write.offset()).longBytes(write.bytes());
-                case Operation.Add add -> out.u8(ADD).shortBytes(add.key()).i64(add.by());
+                case Operation.Add add
+                when add.ifNew().equals(Expiry.NEVER) ->
+                    out.u8(ADD).shortBytes(add.key()).i64(add.by());
                 case Operation.AddDecimal add ->
                     out.u8(ADD_DECIMAL)
                             .shortBytes(add.key())
@@ -158,11 +160,11 @@ final class OperationCodec {
         return new Operation.AddDecimal(key, new BigDecimal(new BigInteger(in.longBytes()), scale));
     }
 
-    private static void expiry(BodyWriter out, Expiry expiry) {
+    static void expiry(BodyWriter out, Expiry expiry) {
         out.text(WireNames.EXPIRIES.name(expiry.kind())).i64(expiry.micros());
     }
 
-    private static Expiry expiry(BodyReader in) {
+    static Expiry expiry(BodyReader in) {
         return new Expiry(WireNames.EXPIRIES.constant(in.text()), in.i64());
     }
 

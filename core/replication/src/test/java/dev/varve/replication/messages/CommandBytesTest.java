@@ -70,6 +70,17 @@ class CommandBytesTest {
                         .put(V, V)
                         .add(new Operation.Set(K, V, Expiry.in(5)))
                         .increment(L, 1)));
+        write("only conditions", Commands.of(new Write().ifExists(K)));
+        write(
+                "in order",
+                Commands.of(new Write()
+                        .put(K, V)
+                        .expire(K, Expiry.in(5))
+                        .put(K, V, Expiry.KEEP)
+                        .delete(K)
+                        .deleteRange(KeyRange.closedOpen(K, L))
+                        .increment(K, 1, Expiry.in(5))
+                        .inOrder()));
     }
 
     private void write(String name, Command command) {

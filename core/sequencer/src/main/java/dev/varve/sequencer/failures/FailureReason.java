@@ -13,6 +13,8 @@ public enum FailureReason {
     RANGE_NOT_ALLOWED("range-not-allowed"),
     /** A merge of a hash has met a field with another value. */
     FIELD_DIFFERS("field-differs"),
+    /** The revision of a condition is too old to tell whether its keys have changed. */
+    REVISION_TOO_OLD("revision-too-old"),
     /** A change of the settings is committed, but a shard has not confirmed it. */
     CHANGE_SAVED("change-saved"),
     /** The condition of such a change does not hold, and a shard has not confirmed an earlier change. */

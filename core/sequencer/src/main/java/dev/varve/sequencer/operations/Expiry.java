@@ -1,5 +1,8 @@
 package dev.varve.sequencer.operations;
 
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+
 /**
  * What a write does to the deadline of its key.
  *
@@ -40,6 +43,11 @@ public record Expiry(Kind kind, long micros) {
     /** Expires the key after some time, which may be negative. */
     public static Expiry in(long micros) {
         return new Expiry(Kind.IN, micros);
+    }
+
+    /** Expires the key after a time to live. */
+    public static Expiry in(Duration timeToLive) {
+        return in(TimeUnit.MICROSECONDS.convert(timeToLive));
     }
 
     /** Moves the deadline of a key that has one. */

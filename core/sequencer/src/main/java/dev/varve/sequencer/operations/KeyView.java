@@ -66,6 +66,16 @@ public interface KeyView {
     long revision(byte[] key);
 
     /**
+     * Returns a revision up to which a read has seen all writes of the keys that it has read, or 0 if there is none,
+     * as across shards.
+     *
+     * @param key one of these keys
+     */
+    default long readRevision(byte[] key) {
+        return 0;
+    }
+
+    /**
      * Sets a key to a string, whatever it holds. Deletes it instead if it gets a new deadline that has passed.
      *
      * @param deadlineMicros 0 for none

@@ -167,7 +167,7 @@ public interface Operation {
         }
     }
 
-    /** Reads the revision of a key. The number is 0 if the key does not exist. Nodes do not send this to each other. */
+    /** Reads the revision of a key. The number is 0 if the key does not exist. Nodes send this only in a read. */
     record Revision(byte[] key) implements OnKey {
         @Override
         public List<byte[]> changedKeys() {
@@ -190,6 +190,30 @@ public interface Operation {
         }
     }
 
+    /** Follows the other operations of a read. The number is their {@link KeyView#readRevision}. Needs level 10. */
+    record ReadRevision(byte[] key) implements OnKey {
+
+        @Override
+        public List<byte[]> changedKeys() {
+            return List.of();
+        }
+
+        @Override
+        public List<byte[]> keysWithValue() {
+            return List.of();
+        }
+
+        @Override
+        public boolean onlyReads() {
+            return true;
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            return Result.of(view.readRevision(key));
+        }
+    }
+
     /**
      * Sets the value of a key. The number is 1 if the value was set. The value is the former one if it is asked for.
      * With a deadline that has passed, the key is deleted instead.
@@ -209,6 +233,11 @@ public interface Operation {
         /** Sets a value whatever the key is. */
         public Set(byte[] key, byte[] value, Expiry expiry) {
             this(key, value, expiry, Only.ALWAYS, null, false);
+        }
+
+        /** Returns whether this always sets the value, and returns nothing. */
+        public boolean isUnconditional() {
+            return only == Only.ALWAYS && !returnsOld;
         }
 
         /** Returns whether neither the change nor the result depends on what the key holds. */
@@ -370,8 +399,18 @@ public interface Operation {
         }
     }
 
-    /** Adds to a whole number, and keeps the key's deadline. A missing key counts as 0. The number is the new one. */
-    record Add(byte[] key, long by) implements OnKey {
+    /**
+     * Adds to a whole number, and keeps the key's deadline. A missing key counts as 0. The number is the new one.
+     *
+     * @param ifNew the deadline of a key that was missing
+     */
+    record Add(byte[] key, long by, Expiry ifNew) implements OnKey {
+
+        /** Creates a missing key without a deadline. */
+        public Add(byte[] key, long by) {
+            this(key, by, Expiry.NEVER);
+        }
+
         @Override
         public Result apply(KeyView view) {
             StoredValue present = view.get(key, Numbers.LONG_CHARACTERS_MAX);
@@ -386,8 +425,14 @@ public interface Operation {
             if (((number ^ sum) & (by ^ sum)) < 0) {
                 return Result.of(Failure.OUT_OF_RANGE);
             }
-            view.put(key, Numbers.text(sum), present == null ? 0 : present.deadlineMicros());
+            view.put(
+                    key,
+                    Numbers.text(sum),
+                    present == null ? ifNew.deadline(0, view.times()) : present.deadlineMicros());
             view.emit(KeyEvent.INCRBY, key);
+            if (present == null && !ifNew.equals(Expiry.NEVER)) {
+                view.emit(KeyEvent.EXPIRE, key);
+            }
             return Result.of(sum);
         }
     }
@@ -429,6 +474,11 @@ public interface Operation {
             this(key, expected, false);
         }
 
+        /** Returns whether this always deletes the key, and returns no value. */
+        public boolean isUnconditional() {
+            return expected == null && !returnsValue;
+        }
+
         @Override
         public List<byte[]> keysWithValue() {
             return returnsValue || expected != null ? keys() : List.of();
@@ -446,6 +496,31 @@ public interface Operation {
             view.delete(key);
             view.emit(KeyEvent.DEL, key);
             return new Result(null, 1, returnsValue ? present.bytes() : null, present.type());
+        }
+    }
+
+    /** Deletes the keys of a range. */
+    record DeleteRange(KeyRange range) implements Operation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of();
+        }
+
+        @Override
+        public List<KeyRange> deletedRanges() {
+            return List.of(range);
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            view.deleteKeys(range);
+            return Result.of(true);
+        }
+
+        @Override
+        public long sizeBytes() {
+            return (range.start() == null ? 0L : range.start().length) + (range.end() == null ? 0 : range.end().length);
         }
     }
 
@@ -476,6 +551,16 @@ public interface Operation {
      * @param expected the deadline is changed only if the key has this value; null for any
      */
     record Expire(byte[] key, Expiry expiry, Deadlines only, byte @Nullable [] expected) implements OnKey {
+
+        /** Changes the deadline whatever the key holds. */
+        public Expire(byte[] key, Expiry expiry) {
+            this(key, expiry, Deadlines.ALWAYS, null);
+        }
+
+        /** Returns whether the change depends only on the existence of the key. */
+        public boolean isUnconditional() {
+            return only == Deadlines.ALWAYS && expected == null;
+        }
 
         /** Which deadlines are changed. */
         public enum Deadlines {

@@ -175,6 +175,12 @@ public final class RecentDeletes {
         return true;
     }
 
+    /** Returns whether the pages list all deletes after a revision, so that {@link #mayHave} is exact. */
+    public boolean listsAllAfter(long revision) {
+        Page[] listed = pages;
+        return listed[listed.length - 1].before <= revision;
+    }
+
     private static boolean isEmpty(byte @Nullable [] first, byte @Nullable [] beyond) {
         return beyond != null && Arrays.compareUnsigned(first == null ? NO_BOUND : first, beyond) >= 0;
     }

@@ -178,7 +178,8 @@ final class LockedRead implements Operation, Role {
     }
 
     static void check(ShardLeader leader, HeldLock lock, ShardRequest.Check check, Consumer<ShardReply> caller) {
-        Reading reading = (view, run) -> new ShardReply.Done(run.countUnchanged(check.questions()));
+        Reading reading = (view, run) ->
+                new ShardReply.Done(run.countUnchanged(check.questions()).encode());
         new LockedRead(leader, lock, lock.holder.tenant(), reading, caller).start(null);
     }
 

@@ -3,6 +3,7 @@ package dev.varve.sharding.leader;
 import dev.varve.sequencer.ForeignKeys;
 import dev.varve.sequencer.PendingCommand;
 import dev.varve.sequencer.RunState;
+import dev.varve.sequencer.operations.UnchangedCount;
 import dev.varve.sequencer.operations.UnchangedSince;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sequencer.shards.Slice;
@@ -114,7 +115,7 @@ final class RemoteAccess implements ForeignKeys {
     }
 
     @Override
-    public int countUnchanged(List<UnchangedSince> questions) {
+    public UnchangedCount countUnchanged(List<UnchangedSince> questions) {
         return remote().countUnchanged(questions);
     }
 

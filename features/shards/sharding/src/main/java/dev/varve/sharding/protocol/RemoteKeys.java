@@ -1,5 +1,6 @@
 package dev.varve.sharding.protocol;
 
+import dev.varve.sequencer.operations.UnchangedCount;
 import dev.varve.sequencer.operations.UnchangedSince;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sharding.protocol.ShardReply.Entries;
@@ -169,37 +170,37 @@ public final class RemoteKeys implements StoredKeys {
         return new RemoteCursor(pieces, descending, pages, key -> key(key, Integer.MAX_VALUE, false));
     }
 
-    /** Returns how many questions about locked keys have the answer yes, up to the first no. */
-    public int countUnchanged(List<UnchangedSince> questions) {
+    /** Asks questions about locked keys. */
+    public UnchangedCount countUnchanged(List<UnchangedSince> questions) {
         requireLocks();
-        int held = questions.size();
+        UnchangedCount all = new UnchangedCount(questions.size(), false);
         for (Locked lock : locks.shards()) {
-            List<Integer> own = IntStream.range(0, held)
+            List<Integer> own = IntStream.range(0, all.held())
                     .filter(i ->
                             lock.descriptor().range().overlaps(questions.get(i).range()))
                     .boxed()
                     .toList();
             for (List<Integer> sent :
                     ShardRequest.Check.inMessages(own, i -> questions.get(i).range())) {
-                int count =
+                UnchangedCount count =
                         countUnchanged(lock, sent.stream().map(questions::get).toList());
-                if (count < sent.size()) {
-                    held = sent.get(count);
+                if (count.held() < sent.size()) {
+                    all = new UnchangedCount(sent.get(count.held()), count.isTooOld());
                     break;
                 }
             }
         }
-        return held;
+        return all;
     }
 
-    private int countUnchanged(Locked lock, List<UnchangedSince> questions) {
+    private UnchangedCount countUnchanged(Locked lock, List<UnchangedSince> questions) {
         Descriptor shard = lock.descriptor();
         List<UnchangedSince> clipped = questions.stream()
                 .map(each -> new UnchangedSince(shard.clip(each.range()), each.revision(), each.isAbsent()))
                 .toList();
         ShardReply reply = locks.ask(shard.id(), new ShardRequest.Check(locks.attempt, lock.lock(), clipped));
         if (reply instanceof ShardReply.Done(long count)) {
-            return (int) Math.min(count, questions.size());
+            return UnchangedCount.decode(count);
         }
         throw failure(locks.note(shard.id(), reply));
     }
