@@ -60,6 +60,13 @@ export async function openTab(base, view, faults, options = {}) {
   return page;
 }
 
+/** Opens a page that is not the console, in a context of its own. */
+export async function openPage(url) {
+  const page = await (await (await browser()).newContext()).newPage();
+  await page.goto(url);
+  return page;
+}
+
 async function watch(context, origin, faults) {
   await context.addInitScript(() => addEventListener('securitypolicyviolation', (event) => {
     console.error(`Violation of ${event.effectiveDirective} by ${event.blockedURI} in ${event.sourceFile}`);

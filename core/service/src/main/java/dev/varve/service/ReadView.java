@@ -250,6 +250,16 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         return found == null ? 0 : found.revision();
     }
 
+    @Override
+    public long readRevision(byte[] key) {
+        long seen = snapshot != null ? snapshot.revision() : keys instanceof MomentKeys moment ? moment.revision() : 0;
+        if (spanning != null || seen == 0) {
+            return 0;
+        }
+        // A read of one key may have passed a prepared row, which can commit at a lower revision.
+        return reading.mayShow(KeyRange.closed(key, key)) ? seen : reading.revision(key, 0);
+    }
+
     private @Nullable Stored read(byte[] key, int lengthMax) {
         spend(1);
         if (Arrays.equals(key, headKey)) {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record RevisionToken(long incarnation, long revision) {
 
-    private static final Pattern FORM = Pattern.compile("([0-9a-f]{1,16})-([0-9]{1,18})");
+    private static final Pattern FORM = Pattern.compile("(?:W/(?=\"))?(\"?)([0-9a-f]{1,16})-([0-9]{1,18})\\1");
 
     /** The token as text. */
     @Override
@@ -20,11 +20,11 @@ public record RevisionToken(long incarnation, long revision) {
         return Long.toHexString(incarnation) + "-" + revision;
     }
 
-    /** The token that a text stands for; null if the text is no token. */
+    /** The token that a text or an {@code ETag} stands for; null if the text is neither. */
     public static @Nullable RevisionToken parse(String text) {
         Matcher form = FORM.matcher(text);
         return form.matches()
-                ? new RevisionToken(Long.parseUnsignedLong(form.group(1), 16), Long.parseLong(form.group(2)))
+                ? new RevisionToken(Long.parseUnsignedLong(form.group(2), 16), Long.parseLong(form.group(3)))
                 : null;
     }
 }

@@ -34,13 +34,38 @@ public final class BatchJson {
         /** The key must have this value. */
         void ifValue(byte[] key, byte[] value);
 
+        /** The key must be unchanged since this revision. */
+        default void ifUnchanged(byte[] key, String revision) {
+            throw unknown(Member.UNCHANGED_SINCE.text);
+        }
+
+        /** The keys of a range must be unchanged since this revision. It has a prefix or bounds, as one to delete. */
+        default void ifUnchanged(
+                byte @Nullable [] prefix, byte @Nullable [] start, byte @Nullable [] end, String revision) {
+            throw unknown(Member.UNCHANGED_SINCE.text);
+        }
+
         /** Sets the value of a key. */
         void put(byte[] key, byte[] value);
 
         /** Sets the value of a key that ends after a time. */
         void put(byte[] key, byte[] value, Duration timeToLive);
 
-        /** Announces the point in time at which the key of the next put or merge expires. That has no time to live. */
+        /** Sets the value of a key, and keeps its deadline. */
+        default void putKeepingDeadline(byte[] key, byte[] value) {
+            throw unknown(ParameterText.KEEP);
+        }
+
+        /**
+         * Changes the deadline of a key.
+         *
+         * @param timeToLive null to remove the deadline, unless one was {@linkplain #expires announced}
+         */
+        default void expire(byte[] key, @Nullable Duration timeToLive) {
+            throw unknown("expire");
+        }
+
+        /** Announces the point in time at which the key of the next change expires. That has no time to live. */
         default void expires(Instant time) {
             throw unknown(Member.EXPIRES.text);
         }
@@ -66,6 +91,11 @@ public final class BatchJson {
         /** Adds a number to a counter. */
         void increment(byte[] key, long by);
 
+        /** Adds a number to a counter, which gets a time to live if this creates it. */
+        default void increment(byte[] key, long by, Duration timeToLive) {
+            throw unknown(Member.TTL.text);
+        }
+
         /** Deletes a key. */
         void delete(byte[] key);
 
@@ -90,6 +120,7 @@ public final class BatchJson {
         EXPIRES,
         BY,
         REVISION,
+        UNCHANGED_SINCE,
         EXISTS,
         PREFIX,
         START,
@@ -99,14 +130,20 @@ public final class BatchJson {
         PART,
         ITEMS;
 
-        private final String text = name().toLowerCase(Locale.ROOT);
+        private final String text = name().toLowerCase(Locale.ROOT).replace("_s", "S");
 
         boolean isBytes() {
             return switch (this) {
                 case KEY, VALUE, PREFIX, START, END -> true;
-                case TTL, EXPIRES, BY, REVISION, EXISTS, ALL, TYPE, PART, ITEMS -> false;
+                case TTL, EXPIRES, BY, REVISION, UNCHANGED_SINCE, EXISTS, ALL, TYPE, PART, ITEMS -> false;
             };
         }
+    }
+
+    /** What {@code ttl} may be besides a time. */
+    private enum Deadline {
+        KEEP,
+        NONE
     }
 
     private final JsonParser parser;
@@ -137,6 +174,7 @@ public final class BatchJson {
         expect(parser.nextToken() == JsonToken.START_OBJECT, "The body is not a JSON object.");
         boolean conditions = false;
         boolean operations = false;
+        boolean isEmpty = true;
         while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
             String name = parser.currentName();
             expect(
@@ -147,33 +185,62 @@ public final class BatchJson {
                     expect(!conditions, "The name \"if\" appears more than once.");
                     conditions = true;
                     while (parser.nextToken() != JsonToken.END_ARRAY) {
+                        isEmpty = false;
                         condition();
                     }
                 }
                 case "do" -> {
                     expect(!operations, "The name \"do\" appears more than once.");
                     operations = true;
-                    expect(parser.nextToken() != JsonToken.END_ARRAY, "\"do\" has no operation.");
-                    do {
+                    while (parser.nextToken() != JsonToken.END_ARRAY) {
+                        isEmpty = false;
                         operation();
-                    } while (parser.nextToken() != JsonToken.END_ARRAY);
+                    }
                 }
                 default -> throw unknown(name);
             }
         }
-        expect(operations, "There is no member \"do\".");
+        expect(!isEmpty, "There is neither an operation in \"do\" nor a condition in \"if\".");
         expect(parser.nextToken() == null, "The body continues after the JSON object.");
     }
 
     private void condition() {
-        members("a condition", Member.KEY, Member.REVISION, Member.EXISTS, Member.VALUE);
-        byte[] key = required(Member.KEY, "a condition");
+        members(
+                "a condition",
+                Member.KEY,
+                Member.PREFIX,
+                Member.START,
+                Member.END,
+                Member.REVISION,
+                Member.UNCHANGED_SINCE,
+                Member.EXISTS,
+                Member.VALUE);
         Object revision = members.get(Member.REVISION);
+        String since = (String) members.get(Member.UNCHANGED_SINCE);
         Object exists = members.get(Member.EXISTS);
         byte[] value = bytes(Member.VALUE);
-        int demands = (revision == null ? 0 : 1) + (exists == null ? 0 : 1) + (value == null ? 0 : 1);
-        expect(demands == 1, "A condition does not have exactly one of \"revision\", \"exists\" and \"value\".");
-        if (revision != null) {
+        int demands = (revision == null ? 0 : 1)
+                + (since == null ? 0 : 1)
+                + (exists == null ? 0 : 1)
+                + (value == null ? 0 : 1);
+        expect(
+                demands == 1,
+                "A condition does not have exactly one of \"revision\", \"unchangedSince\", \"exists\" and \"value\".");
+        if (members.containsKey(Member.PREFIX)
+                || members.containsKey(Member.START)
+                || members.containsKey(Member.END)) {
+            expect(!members.containsKey(Member.KEY), "A condition has a key and also a range.");
+            sink.ifUnchanged(
+                    bytes(Member.PREFIX),
+                    bytes(Member.START),
+                    bytes(Member.END),
+                    valid(since, "A condition on a range has no \"unchangedSince\"."));
+            return;
+        }
+        byte[] key = required(Member.KEY, "a condition");
+        if (since != null) {
+            sink.ifUnchanged(key, since);
+        } else if (revision != null) {
             sink.ifRevision(key, (String) revision);
         } else if (value != null) {
             sink.ifValue(key, value);
@@ -199,15 +266,16 @@ public final class BatchJson {
                         Member.PART,
                         Member.ITEMS);
                 announceExpires();
-                Duration timeToLive = (Duration) members.get(Member.TTL);
                 if (members.containsKey(Member.TYPE)
                         || members.containsKey(Member.PART)
                         || members.containsKey(Member.ITEMS)) {
-                    putPart(required(Member.KEY, name), timeToLive);
-                } else if (timeToLive == null) {
-                    sink.put(required(Member.KEY, name), required(Member.VALUE, name));
-                } else {
+                    putPart(required(Member.KEY, name), timeToLive());
+                } else if (members.get(Member.TTL) == Deadline.KEEP) {
+                    sink.putKeepingDeadline(required(Member.KEY, name), required(Member.VALUE, name));
+                } else if (members.get(Member.TTL) instanceof Duration timeToLive) {
                     sink.put(required(Member.KEY, name), required(Member.VALUE, name), timeToLive);
+                } else {
+                    sink.put(required(Member.KEY, name), required(Member.VALUE, name));
                 }
             }
             case "merge" -> {
@@ -219,12 +287,25 @@ public final class BatchJson {
                         valid((String) members.get(Member.TYPE), "There is no \"type\" in merge."),
                         (Long) members.getOrDefault(Member.PART, 0L),
                         items,
-                        (Duration) members.get(Member.TTL));
+                        timeToLive());
             }
             case "increment" -> {
-                members(name, Member.KEY, Member.BY);
-                Long by = (Long) members.get(Member.BY);
-                sink.increment(required(Member.KEY, name), by == null ? 1 : by);
+                members(name, Member.KEY, Member.BY, Member.TTL);
+                long by = (Long) members.getOrDefault(Member.BY, 1L);
+                Duration timeToLive = timeToLive();
+                if (timeToLive != null) {
+                    sink.increment(required(Member.KEY, name), by, timeToLive);
+                } else {
+                    sink.increment(required(Member.KEY, name), by);
+                }
+            }
+            case "expire" -> {
+                members(name, Member.KEY, Member.TTL, Member.EXPIRES);
+                expect(
+                        members.containsKey(Member.TTL) || members.containsKey(Member.EXPIRES),
+                        "There is no \"ttl\" in expire. Give null to remove the expiry.");
+                announceExpires();
+                sink.expire(required(Member.KEY, name), timeToLive());
             }
             case "delete" -> {
                 members(name, Member.KEY);
@@ -243,9 +324,17 @@ public final class BatchJson {
         expect(parser.nextToken() == JsonToken.END_OBJECT, "An object in \"do\" has more than one operation.");
     }
 
+    /** Returns the {@code ttl} of the current operation, or null if it has none. */
+    private @Nullable Duration timeToLive() {
+        expect(members.get(Member.TTL) != Deadline.KEEP, "Only the put of a value takes \"ttl\":\"keep\".");
+        return members.get(Member.TTL) instanceof Duration time ? time : null;
+    }
+
     private void announceExpires() {
         if (members.get(Member.EXPIRES) instanceof Instant time) {
-            expect(!members.containsKey(Member.TTL), "An operation has both \"ttl\" and \"expires\".");
+            expect(
+                    members.getOrDefault(Member.TTL, Deadline.NONE) == Deadline.NONE,
+                    "An operation has both \"ttl\" and \"expires\".");
             sink.expires(time);
         }
     }
@@ -291,15 +380,22 @@ public final class BatchJson {
             expect(token.isBoolean(), "\"" + name + "\" is neither true nor false.");
             return token == JsonToken.VALUE_TRUE;
         }
+        if (member == Member.TTL && token == JsonToken.VALUE_NULL) {
+            return Deadline.NONE;
+        }
         boolean isNumber = member == Member.BY && token.isNumeric();
         expect(token == JsonToken.VALUE_STRING || isNumber, "\"" + name + "\" is not a string.");
         if (member.isBytes()) {
-            return decode(name, JsonBody.utf8(parser));
+            return JsonBody.bytes(parser, name, REMEDY);
         }
         String text = JsonBody.shortText(parser);
         return switch (member) {
             case TTL ->
-                valid(ParameterText.timeToLive(text), "\"ttl\" is invalid. " + ParameterText.TIME_TO_LIVE_REMEDY);
+                text.equals(ParameterText.KEEP)
+                        ? Deadline.KEEP
+                        : valid(
+                                ParameterText.timeToLive(text),
+                                "\"ttl\" is invalid. " + ParameterText.TIME_TO_LIVE_REMEDY);
             case EXPIRES ->
                 valid(pointInTime(text), "\"expires\" is not a time after 1970, such as 2030-01-31T12:00:00Z.");
             case BY -> valid(ParameterText.number(text), "\"by\" is not a whole number of up to 64 bits.");
@@ -335,15 +431,6 @@ public final class BatchJson {
             }
         }
         throw unknown(name);
-    }
-
-    private static byte[] decode(String name, byte @Nullable [] text) {
-        byte[] bytes = text != null && name.endsWith("64") ? Base64Text.decode(text) : text;
-        if (bytes == null) {
-            throw malformed("\"" + name + "\" "
-                    + (name.endsWith("64") ? "is not valid base64." : "contains half of a surrogate pair."));
-        }
-        return bytes;
     }
 
     private byte @Nullable [] bytes(Member member) {

@@ -9,6 +9,9 @@ public final class Headers {
     /** Request: the lowest revision that a read may show, as an earlier response returned it in {@link #REVISION}. */
     public static final String MIN_REVISION = "Varve-Min-Revision";
 
+    /** Request: the position from which a client of server-sent events resumes its watch. */
+    public static final String LAST_EVENT_ID = "Last-Event-ID";
+
     /** Response: the revision of a write, or the revision that a read shows. */
     public static final String REVISION = "Varve-Revision";
 

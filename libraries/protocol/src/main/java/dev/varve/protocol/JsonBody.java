@@ -97,6 +97,17 @@ final class JsonBody {
         return bytes.finish();
     }
 
+    /** Returns the bytes of the current string, which is base64 if the name of its member ends in 64. */
+    static byte[] bytes(JsonParser parser, String name, String remedy) {
+        byte[] text = utf8(parser);
+        byte[] bytes = text != null && name.endsWith("64") ? Base64Text.decode(text) : text;
+        if (bytes == null) {
+            String flaw = name.endsWith("64") ? "is not valid base64." : "contains half of a surrogate pair.";
+            throw new ProblemException(ErrorCode.MALFORMED_BODY, "\"" + name + "\" " + flaw, remedy);
+        }
+        return bytes;
+    }
+
     /** Returns the current string or number, of a long one only the beginning. */
     static String shortText(JsonParser parser) {
         if (parser.currentToken().isNumeric()) {

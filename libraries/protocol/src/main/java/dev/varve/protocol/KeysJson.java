@@ -12,6 +12,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Call {@link #begin}, then a method such as {@link #entry} or {@link #folder} for each entry, and {@link #end}.
  * After each of these calls, call {@link #drain} until it returns true. Not thread-safe.
+ *
+ * <p>The answer of {@code POST /v1/read} has the entries of its keys after {@link #begin}. Then come
+ * {@link #beginRanges}, a page for each range, and {@link #endRead}.
  */
 public final class KeysJson {
 
@@ -45,6 +48,7 @@ public final class KeysJson {
     private final boolean lines;
     private boolean first = true;
     private @Nullable Instant expires;
+    private @Nullable String keyRevision;
 
     /** The items of the part that is being written, and the next string among them. */
     private List<List<byte[]>> items = List.of();
@@ -65,6 +69,33 @@ public final class KeysJson {
         if (!lines) {
             pieces.literal(JsonPieces.ascii("{\"entries\":["));
         }
+    }
+
+    /** Adds the place of a key that is missing. */
+    public void missing() {
+        pieces.literal(JsonPieces.ascii(first ? "null" : ",null"));
+        first = false;
+    }
+
+    /** Ends the keys of a read. */
+    public void beginRanges() {
+        pieces.literal(JsonPieces.ascii("],\"ranges\":["));
+    }
+
+    /** Begins the page of a range of a read, in place of {@link #begin}. */
+    public void beginRange(boolean isFirst) {
+        pieces.literal(JsonPieces.ascii(isFirst ? "{\"entries\":[" : ",{\"entries\":["));
+        first = true;
+    }
+
+    /** Ends the ranges of a read, and its answer. */
+    public void endRead(String revision) {
+        pieces.literal(JsonPieces.ascii("],\"revision\":\"" + revision + "\"}\n"));
+    }
+
+    /** Sets the revision of the next entries; null for none. Their time to live is then not rounded up for copies. */
+    public void setRevision(@Nullable String revision) {
+        keyRevision = revision;
     }
 
     /** Sets the deadline that the next entries have beside their time to live; null for none. */
@@ -103,17 +134,19 @@ public final class KeysJson {
     }
 
     private byte[] entryEnd(long expiresInMillis) {
-        if (expiresInMillis < 0) {
+        if (expiresInMillis < 0 && keyRevision == null) {
             return lines ? END : EntriesJson.OBJECT_END;
         }
         return entryEnd("\"", expiresInMillis);
     }
 
     private byte[] entryEnd(String before, long expiresInMillis) {
-        long millis = Math.max(expiresInMillis, ParameterText.TIME_TO_LIVE_LISTED_MIN.toMillis());
+        long millis =
+                Math.max(expiresInMillis, keyRevision == null ? ParameterText.TIME_TO_LIVE_LISTED_MIN.toMillis() : 1);
+        String revision = keyRevision == null ? "" : ",\"revision\":\"" + keyRevision + "\"";
         String ttl = expiresInMillis < 0 ? "" : ",\"ttl\":\"" + millis + "ms\"";
         String deadline = expiresInMillis < 0 || expires == null ? "" : ",\"" + EXPIRES + "\":\"" + expires + "\"";
-        return JsonPieces.ascii(before + ttl + deadline + (lines ? "}\n" : "}"));
+        return JsonPieces.ascii(before + revision + ttl + deadline + (lines ? "}\n" : "}"));
     }
 
     /** Adds a collection without its items. */

@@ -24,6 +24,9 @@ public final class ParameterText {
     private static final int DIGITS_MAX = 18;
     private static final int SHOWN_CHARACTERS_MAX = 40;
 
+    /** Stands in place of a time to live, if a put keeps the deadline of its key. */
+    public static final String KEEP = "keep";
+
     /** Says which times to live are valid. */
     public static final String TIME_TO_LIVE_REMEDY = "Give a whole number with the unit ms, s, m, h or d, from 1ms to "
             + TIME_TO_LIVE_MAX.toDays() + "d, such as 30s.";

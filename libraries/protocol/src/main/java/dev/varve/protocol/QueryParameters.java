@@ -34,6 +34,7 @@ public final class QueryParameters {
     public static final String FOLDERS = "folders";
     public static final String GROUPS = "groups";
     public static final String SIZES = "sizes";
+    public static final String REVISIONS = "revisions";
     public static final String READABLE_ONLY = "readable_only";
     public static final String ALL = "all";
     public static final String TTL = "ttl";

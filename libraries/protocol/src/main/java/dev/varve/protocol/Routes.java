@@ -23,6 +23,9 @@ public final class Routes {
     /** The keys of a range. */
     public static final String KEYS = "/v1/keys";
 
+    /** Several keys and ranges at one moment. */
+    public static final String V1_READ = "/v1/read";
+
     /** A page of the members of a collection. */
     public static final String ITEMS = "/v1/items";
 
@@ -36,6 +39,9 @@ public final class Routes {
 
     /** The OpenAPI description of all routes. */
     public static final String OPENAPI = "/openapi.json";
+
+    /** The same for the routes below {@code /v1} that read and write keys. */
+    public static final String OPENAPI_KEYS = "/openapi/keys.json";
 
     public static final String LIVEZ = "/livez";
     public static final String READYZ = "/readyz";

@@ -9,14 +9,20 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The line of a write consists of {@link #beginWrite}, its changes, and {@link #endWrite}. After each call, call
  * {@link #drain} until it returns true. Not thread-safe.
+ *
+ * <p>As a server-sent event, a line is the data, and its revision is the id.
  */
 public final class WatchJson {
 
     /** The minimum free space in a buffer for {@link #drain} to make progress. */
     public static final int ROOM_BYTES_MIN = JsonPieces.ROOM_BYTES_MIN;
 
+    /** The media type of server-sent events. */
+    public static final String EVENTS = "text/event-stream";
+
     private static final byte[] CHANGES = JsonPieces.ascii("\"changes\":[");
     private static final byte[] LINE_END = JsonPieces.ascii("]}\n");
+    private static final byte[] EVENT_END = JsonPieces.ascii("]}\n\n");
     private static final byte[] COMMA = JsonPieces.ascii(",");
     private static final byte[] PUT = JsonPieces.ascii("{\"put\":{");
     private static final byte[] DELETE = JsonPieces.ascii("{\"delete\":{");
@@ -32,7 +38,36 @@ public final class WatchJson {
     private static final byte[] END64 = EntriesJson.memberBegin("\",", "end64");
 
     private final JsonPieces pieces = new JsonPieces();
+    private final boolean asEvents;
     private boolean first;
+
+    /** Creates an encoder of lines. */
+    public WatchJson() {
+        this(false);
+    }
+
+    /** @param asEvents true to encode each write as a server-sent event */
+    public WatchJson(boolean asEvents) {
+        this.asEvents = asEvents;
+    }
+
+    /**
+     * Returns a whole line as a server-sent event.
+     *
+     * @param revision its id; null if the line has no revision
+     */
+    public static byte[] event(@Nullable String revision, byte[] line) {
+        byte[] fields = line(eventBegin(revision));
+        return ByteBuffer.allocate(fields.length + line.length + 1)
+                .put(fields)
+                .put(line)
+                .put((byte) '\n')
+                .array();
+    }
+
+    private static String eventBegin(@Nullable String revision) {
+        return revision == null ? "data: " : "id: " + revision + "\ndata: ";
+    }
 
     /** Returns the line that says that everything up to a revision was reported. */
     public static byte[] progress(String revision) {
@@ -66,14 +101,15 @@ public final class WatchJson {
      * @param revision its revision; null to leave it out, for changes that are no write
      */
     public void beginWrite(@Nullable String revision) {
-        pieces.literal(JsonPieces.ascii(revision == null ? "{" : "{\"revision\":\"" + revision + "\","));
+        String begin = revision == null ? "{" : "{\"revision\":\"" + revision + "\",";
+        pieces.literal(JsonPieces.ascii(asEvents ? eventBegin(revision) + begin : begin));
         pieces.literal(CHANGES);
         first = true;
     }
 
     /** Ends the line of a write. */
     public void endWrite() {
-        pieces.literal(LINE_END);
+        pieces.literal(asEvents ? EVENT_END : LINE_END);
     }
 
     /** Adds a change: a key got a value. */

@@ -208,13 +208,6 @@ class BatchRouteTest extends SharedServer {
     @CsvSource(
             delimiter = '|',
             value = {
-                "{'put':{'key':'a','value':'1'}},{'delete':{'key':'a'}} | repeated-key",
-                "{'delete':{'key':'b'}},{'put':{'key':'c','value':'1'}},{'delete':{'key64':'Yg'}} | repeated-key",
-                "{'put':{'key':'a','value':'1','ttl':'1s'}},{'increment':{'key':'a'}} | repeated-key",
-                "{'increment':{'key':'tmp/1'}},{'deleteRange':{'prefix':'tmp/'}} | repeated-key",
-                "{'put':{'key':'tmp/1','value':'1'}},{'deleteRange':{'prefix':'tmp/'}} | repeated-key",
-                "{'deleteRange':{'start':'a','end':'c'}},{'deleteRange':{'start':'b','end':'d'}} | repeated-key",
-                "{'deleteRange':{'all':true}},{'delete':{'key':'b'}} | repeated-key",
                 "{'deleteRange':{}} | unbounded",
                 "{'deleteRange':{'prefix':''}} | unbounded",
                 "{'deleteRange':{'start':'a'}} | unbounded",
@@ -222,7 +215,7 @@ class BatchRouteTest extends SharedServer {
                 "{'deleteRange':{'start':'','end':'a'}} | unbounded",
                 "{'deleteRange':{'end':'b','all':false}} | unbounded"
             })
-    void aBatchThatContradictsItselfOrHasNoBoundsIs400(String operations, String code) throws IOException {
+    void aBatchWithoutBoundsIs400(String operations, String code) throws IOException {
         put("a", "1");
         assertProblem(batch("{\"do\":[" + operations.replace('\'', '"') + "]}"), 400, code);
         assertThat(entries()).isEqualTo("a=1");

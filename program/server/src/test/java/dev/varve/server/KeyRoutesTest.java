@@ -399,7 +399,7 @@ class KeyRoutesTest extends SharedServer {
         "key=a&by=1.0, malformed-parameter",
         "key=a&by=9223372036854775808, malformed-parameter",
         "by=1, missing-parameter",
-        "key=a&ttl=30s, unknown-parameter"
+        "key=a&ttl=keep, malformed-parameter"
     })
     void aMalformedIncrementIs400(String query, String code) throws IOException {
         assertProblem(send("POST /v1/increment?" + query, ""), 400, code);

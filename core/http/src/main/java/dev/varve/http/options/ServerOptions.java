@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  *     listens on. If it listens on all addresses, null stands for the host that the other nodes use for this one
  * @param allowedHosts the names that the {@code Host} of a request may have, besides addresses and the server's own
  *     names. If it is empty, only a server on a loopback address checks that header
+ * @param allowedOrigins the web pages of other origins that may call the HTTP port
  * @param resp the address of the port for Redis clients; null for none
  * @param respOptions the options for Redis clients
  * @param insight the options for slow requests and the console
@@ -64,6 +65,7 @@ public record ServerOptions(
         int httpPort,
         @Nullable String advertisedHttp,
         List<String> allowedHosts,
+        AllowedOrigins allowedOrigins,
         ClusterSettings.@Nullable Address resp,
         RespOptions respOptions,
         InsightOptions insight,
@@ -227,6 +229,7 @@ public record ServerOptions(
         private int httpPort = 8080;
         private @Nullable String advertisedHttp;
         private List<String> allowedHosts = List.of();
+        private AllowedOrigins allowedOrigins = AllowedOrigins.NONE;
         private ClusterSettings.@Nullable Address resp;
         private RespOptions respOptions = RespOptions.DEFAULT;
         private InsightOptions insight = InsightOptions.DEFAULT;
@@ -270,6 +273,12 @@ public record ServerOptions(
         @CanIgnoreReturnValue
         public Builder allowedHosts(List<String> names) {
             allowedHosts = names;
+            return this;
+        }
+
+        @CanIgnoreReturnValue
+        public Builder allowedOrigins(List<String> urls) {
+            allowedOrigins = new AllowedOrigins(urls);
             return this;
         }
 
@@ -422,6 +431,7 @@ public record ServerOptions(
                     httpPort,
                     advertisedHttp,
                     allowedHosts,
+                    allowedOrigins,
                     resp,
                     respOptions,
                     insight,

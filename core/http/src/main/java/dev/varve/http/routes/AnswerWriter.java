@@ -2,10 +2,12 @@ package dev.varve.http.routes;
 
 import static dev.varve.http.routes.HeadWriter.ascii;
 
+import dev.varve.http.metrics.OperationKind;
 import dev.varve.http.net.Refusals;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.Problem;
+import dev.varve.protocol.WatchJson;
 import dev.varve.storage.Durability;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -70,7 +72,7 @@ public final class AnswerWriter {
 
     /** Encodes the answer to an increment: 200 with the new value, and the revision of the key. */
     ByteBuf counted(ByteBufAllocator allocator, boolean close, Exchange write) {
-        byte[] body = ascii(Long.toString(write.number(0)));
+        byte[] body = ascii(Long.toString(write.results().getFirst().number()));
         head.begin(200);
         head.tag(write.revision());
         outcome(write);
@@ -188,7 +190,7 @@ public final class AnswerWriter {
     /** Encodes only the head for the lines of a watch. They are chunked, or end with the connection. */
     ByteBuf watchStart(ByteBufAllocator allocator, Request request, boolean close, long revision) {
         head.begin(200);
-        head.type(KeysJson.LINES);
+        head.type(request.wantsEvents() ? WatchJson.EVENTS : KeysJson.LINES);
         head.append(UNTRUSTED);
         head.append(UNBUFFERED);
         head.revision(revision);
@@ -264,6 +266,7 @@ public final class AnswerWriter {
     ByteBuf options(ByteBufAllocator allocator, Request request, boolean close) {
         head.begin(200);
         head.allow(request);
+        head.preflight(request);
         head.contentLength(0);
         head.end(request, close);
         return head.finish(allocator, 0);
@@ -276,8 +279,19 @@ public final class AnswerWriter {
      */
     ByteBuf problem(ByteBufAllocator allocator, Request request, boolean close, Problem problem, long keyRevision) {
         ErrorCode code = problem.code();
+        if (code.retryLater() && request.wantsEvents()) {
+            // EventSource gives up for good at any error status, but connects again after the end of a stream.
+            return page(
+                    allocator,
+                    request,
+                    close,
+                    200,
+                    WatchJson.EVENTS,
+                    WatchJson.event(null, WatchJson.end(code.code(), null)));
+        }
         RequestHead asked = request.head();
-        boolean isRead = asked != null && (asked.method().equals("GET") || asked.headOnly());
+        boolean isRead = request.kind() == OperationKind.READ
+                || (asked != null && (asked.method().equals("GET") || asked.headOnly()));
         byte[] body = (isRead ? Refusals.ofRead(problem) : problem).toJson();
         head.begin(code.status());
         if (keyRevision > 0) {

@@ -7,6 +7,7 @@ import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
+import dev.varve.sequencer.Condition;
 import dev.varve.sequencer.Write;
 import dev.varve.sequencer.operations.CollectionTypes;
 import dev.varve.sequencer.operations.Expiry;
@@ -18,6 +19,8 @@ import dev.varve.service.RangeQuery;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.keys.KeyValueService;
+import dev.varve.storage.KeyRange;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.BitSet;
@@ -62,6 +65,8 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     /** The length of the longest counter. */
     private static final int COUNTER_BYTES_MAX = 20;
 
+    private static final byte[] NOTHING = {};
+
     private final CollectionTypes collections;
     private final KeyValueService service;
     private final SizeLimits limits;
@@ -69,7 +74,6 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     private final Tenant tenant;
     private final long leaseBytes;
     private final Write write = new Write();
-    private final BitSet operations = new BitSet();
 
     /** The changes that are increments, by their index. */
     private final BitSet increments = new BitSet();
@@ -79,6 +83,8 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     private int conditions;
     private int ranges;
+    private int rangeConditions;
+    private int plainChanges;
     private int itemCount;
 
     /** The memory that the entries need. */
@@ -112,6 +118,24 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         return increments;
     }
 
+    /** Lets several changes of one key apply in their order. Called after the last change. */
+    void keepOrder() {
+        byte[] repeated = write.repeatedKey();
+        if (repeated == null) {
+            return;
+        } else if (!service.takesRepeatedKeys()) {
+            throw new ProblemException(
+                    ErrorCode.REPEATED_KEY,
+                    "The batch changes a key more than once, perhaps as part of a range: \""
+                            + new String(repeated, 0, Math.min(repeated.length, 200), StandardCharsets.UTF_8) + "\".",
+                    "Change each key once until the upgrade to 0.7.0 is complete; nothing was changed.");
+        }
+        for (int i = 0; i < plainChanges; i++) {
+            count(0, COMPUTED_BYTES - ENTRY_BYTES);
+        }
+        write.inOrder();
+    }
+
     /** The memory that was reserved for its entries. */
     long entriesBytes() {
         return entriesBytes;
@@ -132,12 +156,38 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     @Override
     public void ifRevision(byte[] key, String revision) {
+        condition(key, 0);
+        write.ifRevision(key, service.revisionOf(token("revision", revision)));
+    }
+
+    @Override
+    public void ifUnchanged(byte[] key, String revision) {
+        condition(key, 0);
+        write.onlyIf(Condition.Unchanged.of(key, since(revision)));
+    }
+
+    @Override
+    public void ifUnchanged(byte @Nullable [] prefix, byte @Nullable [] start, byte @Nullable [] end, String revision) {
+        if (++rangeConditions > RANGES_MAX) {
+            throw Limits.tooManyEntries("The batch has conditions on more than " + RANGES_MAX + " ranges.", "");
+        }
+        KeyRange range = range("A condition", prefix, start, end).asked();
+        condition(NOTHING, 0);
+        write.onlyIf(new Condition.Unchanged(range, since(revision)));
+    }
+
+    /** The revision of another store tells nothing, like one that is too old. */
+    private long since(String revision) {
+        RevisionToken token = token("unchangedSince", revision);
+        return token.incarnation() == service.incarnation() ? token.revision() : -1;
+    }
+
+    private static RevisionToken token(String name, String revision) {
         RevisionToken token = RevisionToken.parse(revision);
         if (token == null) {
-            throw malformed("A \"revision\" in \"if\" is not a valid revision.");
+            throw malformed("A \"" + name + "\" in \"if\" is not a valid revision.");
         }
-        condition(key, 0);
-        write.ifRevision(key, service.revisionOf(token));
+        return token;
     }
 
     @Override
@@ -178,6 +228,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     public void put(byte[] key, byte[] value) {
         if (announced == null) {
             add(key, value.length, ENTRY_BYTES);
+            plainChanges++;
             write.put(key, value);
         } else {
             put(key, value, takeExpiry(null));
@@ -189,9 +240,20 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         put(key, value, takeExpiry(timeToLive));
     }
 
+    @Override
+    public void putKeepingDeadline(byte[] key, byte[] value) {
+        put(key, value, Expiry.KEEP);
+    }
+
+    @Override
+    public void expire(byte[] key, @Nullable Duration timeToLive) {
+        add(key, 0, COMPUTED_BYTES);
+        write.expire(key, timeToLive == null && announced == null ? Expiry.NEVER : takeExpiry(timeToLive));
+    }
+
     private void put(byte[] key, byte[] value, Expiry expiry) {
         add(key, value.length, COMPUTED_BYTES);
-        operations.set(write.size());
+
         write.add(new Operation.Set(key, value, expiry));
     }
 
@@ -223,7 +285,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     }
 
     private Expiry takeExpiry(@Nullable Duration timeToLive) {
-        Expiry given = timeToLive == null ? announced : Expiry.in(TimeUnit.MICROSECONDS.convert(timeToLive));
+        Expiry given = timeToLive == null ? announced : Expiry.in(timeToLive);
         announced = null;
         return given == null ? Expiry.KEEP : given;
     }
@@ -235,39 +297,58 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         }
         add(key, 0, COLLECTION_BYTES);
         items.forEach(_ -> count(0, ENTRY_BYTES));
-        operations.set(write.size());
     }
 
     @Override
     public void increment(byte[] key, long by) {
+        increment(key, by, Expiry.NEVER);
+    }
+
+    @Override
+    public void increment(byte[] key, long by, Duration timeToLive) {
+        increment(key, by, Expiry.in(timeToLive));
+    }
+
+    private void increment(byte[] key, long by, Expiry ifNew) {
         add(key, COUNTER_BYTES_MAX, COMPUTED_BYTES);
         increments.set(write.size());
-        operations.set(write.size());
-        write.increment(key, by);
+
+        write.increment(key, by, ifNew);
     }
 
     @Override
     public void delete(byte[] key) {
         add(key, 0, ENTRY_BYTES);
+        plainChanges++;
         write.delete(key);
     }
 
     @Override
     public void deleteRange(byte @Nullable [] prefix, byte @Nullable [] start, byte @Nullable [] end, boolean all) {
-        if (prefix != null && (start != null || end != null)) {
-            throw malformed("A \"deleteRange\" has \"prefix\" and also \"start\" or \"end\".");
-        }
+
         if (++ranges > RANGES_MAX) {
             throw Limits.tooManyEntries("The batch deletes more than " + RANGES_MAX + " ranges.", "");
         }
-        add(prefix != null ? prefix : start == null ? new byte[0] : start, 0, ENTRY_BYTES);
-        add(end == null ? new byte[0] : end, 0, ENTRY_BYTES);
-        RangeQuery range = prefix == null ? RangeQuery.between(bound(start), bound(end)) : RangeQuery.prefix(prefix);
+        RangeQuery range = range("A \"deleteRange\"", prefix, start, end);
         Parameters.requireBounds(range, all);
         if (prefix != null) {
             PrefixMistakes.requireSafe(prefix);
         }
+        plainChanges++;
         write.deleteRange(range.asked());
+    }
+
+    /** Checks and counts the bounds of a range. */
+    private RangeQuery range(String owner, byte @Nullable [] prefix, byte @Nullable [] start, byte @Nullable [] end) {
+        if (prefix != null && (start != null || end != null)) {
+            throw malformed(owner + " has \"prefix\" and also \"start\" or \"end\".");
+        }
+        RangeQuery range = Limits.range(prefix, bound(start), bound(end), limits);
+        count(
+                (long) SizeLimits.CHANGE_BYTES + (prefix != null ? prefix : start == null ? NOTHING : start).length,
+                ENTRY_BYTES);
+        count((long) SizeLimits.CHANGE_BYTES + (end == null ? 0 : end.length), ENTRY_BYTES);
+        return range;
     }
 
     /** An empty bound is none, as in {@link Parameters#rangeToDelete}. */
@@ -277,9 +358,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     /** Checks the sizes of an entry, and of all so far. */
     private void add(byte[] key, int valueBytes, int entryBytes) {
-        if (key.length > limits.keyBytesMax()) {
-            throw Limits.keyTooLarge(key.length, limits);
-        }
+        Limits.checkKey(key, limits);
         if (valueBytes > limits.valueBytesMax()) {
             throw Limits.valueTooLarge(valueBytes, limits);
         }
@@ -324,10 +403,5 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     private static ProblemException malformed(String detail) {
         return new ProblemException(
                 ErrorCode.MALFORMED_BODY, detail, "Correct the batch and send it again; nothing was changed.");
-    }
-
-    /** The indexes of the changes that are operations, and so have a result. */
-    BitSet operations() {
-        return operations;
     }
 }

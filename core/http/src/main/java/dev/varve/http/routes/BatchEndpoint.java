@@ -4,21 +4,24 @@ import dev.varve.http.metrics.OperationKind;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
-import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
 import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Result;
+import dev.varve.service.Permission;
 import dev.varve.service.WriteTerms;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
-import java.nio.charset.StandardCharsets;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The route below {@code /v1} for several changes that take effect together, if all conditions hold. */
 final class BatchEndpoint {
 
-    static final List<Endpoint> ENDPOINTS = List.of(
-            Endpoint.write(Routes.BATCH, "POST", OperationKind.BATCH, BodyRule.OPERATIONS, BatchEndpoint::batch));
+    static final List<Endpoint> ENDPOINTS =
+            List.of(Endpoint.write(Routes.BATCH, "POST", OperationKind.BATCH, BodyRule.OPERATIONS, BatchEndpoint::batch)
+                    .admitting(Permission.READ)); // A batch with only conditions needs no more.
 
     private static final Problem UNMET = new Problem(
             ErrorCode.PRECONDITION_FAILED,
@@ -35,21 +38,12 @@ final class BatchEndpoint {
 
     private static WriteAnswer parse(byte[] json, BatchBuilder batch) {
         BatchJson.parse(json, batch);
+        batch.keepOrder();
         Write write = batch.write();
-        byte[] repeated = write.repeatedKey();
-        if (repeated != null) {
-            throw new ProblemException(
-                    ErrorCode.REPEATED_KEY,
-                    "The batch changes a key more than once, perhaps as part of a range: \""
-                            + new String(repeated, 0, Math.min(repeated.length, 200), StandardCharsets.UTF_8) + "\".",
-                    "Change each key once; nothing was changed.");
-        }
-        int changes = write.size();
         BitSet increments = batch.increments();
-        BitSet operations = batch.operations();
         return new WriteAnswer(
                 (answers, allocator, close, exchange) ->
-                        results(answers, allocator, close, exchange, changes, increments, operations),
+                        results(answers, allocator, close, exchange, write, increments),
                 UNMET,
                 true,
                 true);
@@ -60,21 +54,24 @@ final class BatchEndpoint {
             ByteBufAllocator allocator,
             boolean close,
             Exchange exchange,
-            int changes,
-            BitSet increments,
-            BitSet operations) {
-        StringBuilder json = new StringBuilder(64 + 3 * changes);
-        json.append("{\"revision\":\"")
-                .append(answers.token(exchange.revision()))
-                .append("\",\"results\":[");
-        int operation = 0;
-        for (int i = 0; i < changes; i++) {
+            Write write,
+            BitSet increments) {
+        StringBuilder json = new StringBuilder(64 + 3 * write.size()).append('{');
+        if (exchange.revision() > 0) {
+            json.append("\"revision\":\"")
+                    .append(answers.token(exchange.revision()))
+                    .append("\",");
+        }
+        json.append("\"results\":[");
+        List<@Nullable Result> results = increments.isEmpty() ? List.of() : write.resultsByChange(exchange.results());
+        for (int i = 0; i < write.size(); i++) {
             json.append(i == 0 ? "{" : ",{");
             if (increments.get(i)) {
-                json.append("\"value\":\"").append(exchange.number(operation)).append('"');
+                json.append("\"value\":\"")
+                        .append(Objects.requireNonNull(results.get(i)).number())
+                        .append('"');
             }
             json.append('}');
-            operation += operations.get(i) ? 1 : 0;
         }
         return answers.results(
                 allocator,

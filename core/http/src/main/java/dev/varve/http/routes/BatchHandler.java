@@ -6,6 +6,7 @@ import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.sequencer.Write;
 import dev.varve.sequencer.sharing.Tenant;
+import dev.varve.service.ServiceException;
 import dev.varve.service.WriteTerms;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
@@ -144,7 +145,7 @@ final class BatchHandler {
     private void finish(Request request, WriteTerms terms, Parsed parsed) {
         connection.reader().addToLease(parsed.entriesBytes());
         Write batch = parsed.batch();
-        if (batch != null && batch.size() > 0) {
+        if (batch != null && !batch.isEmpty()) {
             connection.submit(request, batch, terms, parsed.answer());
         } else {
             // An empty batch succeeds without a write.
@@ -166,6 +167,8 @@ final class BatchHandler {
             return new Parsed(batch.write(), answer, null, batch.entriesBytes());
         } catch (ProblemException e) {
             problem = e.problem();
+        } catch (ServiceException e) {
+            problem = Problems.of(e);
         } catch (RuntimeException | Error e) {
             logger.error("Refusing a batch after an unexpected error", e);
             problem = Problems.internal();

@@ -1,6 +1,7 @@
 package dev.varve.http.routes;
 
 import dev.varve.protocol.ProblemException;
+import dev.varve.protocol.ReadJson;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.storage.memory.Allocator;
@@ -101,6 +102,23 @@ public enum BodyRule {
         }
     },
 
+    /** The body names keys and ranges to read. */
+    READ {
+        @Override
+        long bytesMax(SizeLimits limits) {
+            return ReadJson.BODY_BYTES_MAX;
+        }
+
+        @Override
+        long memoryBytes(long bodyBytes) {
+            return ReadHandler.memoryBytes(bodyBytes);
+        }
+
+        @Override
+        ProblemException tooLarge(long actualBytes, SizeLimits limits) {
+            return Limits.bodyTooLarge(actualBytes, ReadJson.BODY_BYTES_MAX, "Send several reads");
+        }
+    },
     /** The body is a batch as JSON. Memory holds its text, the strings, and the arrays of keys and values. */
     BATCH {
         @Override

@@ -199,9 +199,7 @@ public record Conditions(
 
     /** The revision that an ETag stands for. A proxy may have weakened the tag with {@code W/}. */
     private static @Nullable RevisionToken revision(String tag) {
-        String strong = tag.startsWith("W/") ? tag.substring(2) : tag;
-        boolean quoted = strong.length() > 2 && strong.startsWith("\"") && strong.endsWith("\"");
-        return quoted ? RevisionToken.parse(strong.substring(1, strong.length() - 1)) : null;
+        return tag.endsWith("\"") ? RevisionToken.parse(tag) : null;
     }
 
     private static ProblemException refusal(String detail) {

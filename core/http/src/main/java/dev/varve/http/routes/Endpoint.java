@@ -106,6 +106,22 @@ public record Endpoint(
                 parser);
     }
 
+    /** An endpoint that reads the keys which the body of a {@code POST} names. */
+    static Endpoint readByBody(String path, BodyRule body, Parser parser) {
+        return new Endpoint(
+                path,
+                List.of("POST"),
+                Permission.READ,
+                OperationKind.READ,
+                body,
+                Order.IN_TURN,
+                true,
+                true,
+                false,
+                List.of(QueryParameters.CONSISTENCY, QueryParameters.TIMEOUT),
+                parser);
+    }
+
     /** An endpoint for a task of an administrator. */
     public static Endpoint task(String path, String method, Parser parser) {
         return task(path, method, BodyRule.EMPTY, parser);
@@ -152,6 +168,12 @@ public record Endpoint(
                 path, methods, permission, kind, body, order, needsStore, false, evaluatesConditions, query, parser);
     }
 
+    /** Returns a copy of this endpoint that admits users with another right. Its service checks the rest. */
+    Endpoint admitting(Permission least) {
+        return new Endpoint(
+                path, methods, least, kind, body, order, needsStore, needsLeader, evaluatesConditions, query, parser);
+    }
+
     /** Returns a copy of this endpoint that refuses all query parameters but these. */
     public Endpoint only(String... parameters) {
         return new Endpoint(
@@ -188,7 +210,7 @@ public record Endpoint(
         if (!evaluatesConditions) {
             head.conditions().refuseAll();
         }
-        if (head.idempotencyKey() != null && permission != Permission.WRITE) {
+        if (head.idempotencyKey() != null && order != Order.PIPELINED) {
             throw new ProblemException(
                     ErrorCode.MALFORMED_REQUEST,
                     "This route takes no Idempotency-Key; only writes of keys do.",

@@ -69,6 +69,7 @@ public final class Endpoints {
                         OriginalContract.ENDPOINTS,
                         KeyEndpoints.ENDPOINTS,
                         RangeEndpoints.ENDPOINTS,
+                        ReadHandler.ENDPOINTS,
                         BatchEndpoint.ENDPOINTS,
                         WatchHandler.ENDPOINTS,
                         ClusterEndpoints.ENDPOINTS,

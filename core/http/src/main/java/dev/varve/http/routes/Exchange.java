@@ -3,6 +3,7 @@ package dev.varve.http.routes;
 import dev.varve.http.net.PendingAnswer;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.sequencer.Outcome;
 import dev.varve.sequencer.Write;
 import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ServiceException;
@@ -92,7 +93,7 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
     @Override
     public void conditionFailed(int condition, long keyRevision) {
         presentRevision = keyRevision;
-        complete(form.unmet(condition));
+        complete(keyRevision == Outcome.ConditionFailed.TOO_OLD ? Problems.tooOld(condition) : form.unmet(condition));
     }
 
     @Override
@@ -115,9 +116,9 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
         return revision;
     }
 
-    /** The number in the result of one of the operations of the write, such as the new value of a counter. */
-    long number(int operation) {
-        return results.get(operation).number();
+    /** The results of the operations of the write. */
+    List<Result> results() {
+        return results;
     }
 
     /** Encodes the answer. */

@@ -42,6 +42,8 @@ final class HeadWriter {
     private static final byte[] CLOSE_END = ascii("Connection: close\r\n\r\n");
     private static final byte[] KEEP_ALIVE_END = ascii("Connection: keep-alive\r\n\r\n");
 
+    private final OriginCheck origins;
+
     private byte[] revisionPrefix = ascii("0-");
     private UnaryOperator<Durability> durability = asked -> asked;
     private @Nullable String leader;
@@ -55,7 +57,8 @@ final class HeadWriter {
     private byte[] head = new byte[1024];
     private int length;
 
-    HeadWriter() {
+    HeadWriter(OriginCheck origins) {
+        this.origins = origins;
         setTime(0);
     }
 
@@ -170,6 +173,14 @@ final class HeadWriter {
         }
     }
 
+    /** Appends what a browser asks by a preflight request, if this is one. */
+    void preflight(Request request) {
+        RequestHead asked = request.head();
+        if (asked != null && asked.isPreflight() && request.allow() != null) {
+            append(ascii(OriginCheck.preflightLines(request.allow())));
+        }
+    }
+
     void lag(long lag) {
         if (lag >= 0) {
             append(LAG);
@@ -196,6 +207,10 @@ final class HeadWriter {
     }
 
     void end(Request request, boolean close) {
+        RequestHead asked = request.head();
+        if (asked != null && asked.otherOrigin() != null) {
+            append(ascii(origins.answerLines(asked.otherOrigin())));
+        }
         append(close ? CLOSE_END : request.http10() ? KEEP_ALIVE_END : LINE_END);
     }
 

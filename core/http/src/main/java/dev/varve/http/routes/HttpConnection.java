@@ -50,6 +50,9 @@ public final class HttpConnection extends Connection {
     /** The size of the body of the current request. */
     private int bodyBytes;
 
+    /** The keys that the body of the current read names. */
+    private List<byte[]> bodyKeys = List.of();
+
     /**
      * Creates the handler of an accepted connection.
      *
@@ -165,6 +168,11 @@ public final class HttpConnection extends Connection {
     /** Begins a watch, or ends it if it is null. */
     void setWatching(@Nullable WatchHandler handler) {
         watching = handler;
+    }
+
+    /** Notes the keys that the current read names in its body, for the samples of the load. */
+    void setBodyKeys(List<byte[]> named) {
+        bodyKeys = named;
     }
 
     /** The handler of batches. */
@@ -327,7 +335,7 @@ public final class HttpConnection extends Connection {
         Endpoint endpoint = request.endpoint();
         Caller sender = error == ErrorCode.UNAUTHENTICATED ? null : request.sender();
         byte[] key = request.key();
-        List<byte[]> keys = key != null ? List.of(key) : answer instanceof Exchange write ? write.keys() : List.of();
+        List<byte[]> keys = key != null ? List.of(key) : answer instanceof Exchange write ? write.keys() : bodyKeys;
         RemoteClient client = authentication.client();
         return new RequestFacts(
                 Protocol.HTTP,

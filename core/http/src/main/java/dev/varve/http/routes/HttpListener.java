@@ -57,9 +57,10 @@ public final class HttpListener {
             InstantSource wallClock) {
         this.options = options;
         listened = address;
-        server = new ServerContext(routes, limits, reads, loops.network(), security);
+        server = new ServerContext(
+                routes, new OriginCheck(options.allowedOrigins()), limits, reads, loops.network(), security);
         for (EventLoopContext loop : loops.all()) {
-            HeadWriter writer = new HeadWriter();
+            HeadWriter writer = new HeadWriter(server.origins());
             writer.setTime(wallClock.millis());
             heads.put(loop, writer);
             loop.beforeAnswers(() -> {

@@ -18,12 +18,13 @@ import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.Routes;
 import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.service.ItemsQuery;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.WriteTerms;
-import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The routes below {@code /v1} for one key. Its revision is the {@code ETag}, on which a request can depend. */
 final class KeyEndpoints {
@@ -39,7 +40,7 @@ final class KeyEndpoints {
                     .only(KEY, KEY64, DURABILITY, TIMEOUT)
                     .conditional(),
             Endpoint.write(Routes.INCREMENT, "POST", OperationKind.INCREMENT, BodyRule.EMPTY, KeyEndpoints::increment)
-                    .only(KEY, KEY64, BY, DURABILITY, TIMEOUT),
+                    .only(KEY, KEY64, BY, TTL, DURABILITY, TIMEOUT),
             Endpoint.read(Routes.ITEMS, Permission.READ, OperationKind.RANGE, KeyEndpoints::items)
                     .only(KEY, KEY64, AFTER, LIMIT, REVERSE, GROUPS, CONSISTENCY, TIMEOUT)
                     .conditional());
@@ -78,10 +79,14 @@ final class KeyEndpoints {
     private static Endpoint.Handler put(Parameters parameters) {
         byte[] key = parameters.keyOrKey64();
         String ttl = parameters.query().optionalText(TTL);
-        Duration timeToLive = ttl == null ? null : ParameterText.timeToLive(TTL, ttl);
+        Expiry expiry = ParameterText.KEEP.equals(ttl) ? Expiry.KEEP : expiry(ttl);
         WriteTerms terms = parameters.writes();
         Conditions.OfWrite condition = parameters.head().conditions().ofWrite(true);
-        return new PutHandler(key, timeToLive, condition, terms, STORED);
+        return new PutHandler(key, expiry, condition, terms, STORED);
+    }
+
+    private static Expiry expiry(@Nullable String ttl) {
+        return ttl == null ? Expiry.NEVER : Expiry.in(ParameterText.timeToLive(TTL, ttl));
     }
 
     private static Endpoint.Handler delete(Parameters parameters) {
@@ -107,7 +112,8 @@ final class KeyEndpoints {
         WriteTerms terms = parameters.writes();
         String text = parameters.query().optionalText(BY);
         long by = text == null ? 1 : ParameterText.number(BY, text);
+        Expiry ifNew = expiry(parameters.query().optionalText(TTL));
         return (connection, request, body) ->
-                connection.submit(request, new Write().increment(key, by), terms, COUNTED);
+                connection.submit(request, new Write().increment(key, by, ifNew), terms, COUNTED);
     }
 }

@@ -36,13 +36,13 @@ public final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
      * The maximum size of a value that is sent in one piece. A larger one is counted against the memory for requests,
      * and sent piece by piece.
      */
-    private static final int WHOLE_VALUE_BYTES_MAX = 32 << 10;
+    static final int WHOLE_VALUE_BYTES_MAX = 32 << 10;
 
     /**
      * The memory of a range: its pieces in transit, and the entries that its cursor reads ahead. A long value needs
      * more.
      */
-    private static final long RANGE_BYTES = 512 << 10;
+    static final long RANGE_BYTES = 512 << 10;
 
     /** The memory of a range with items. A part of short items takes several times its size as objects. */
     static final long ITEMS_BYTES = 2 << 20;
@@ -433,7 +433,7 @@ public final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
         }
     }
 
-    private void startStream(AnswerStream begun) {
+    void startStream(AnswerStream begun) {
         stream = begun;
         if (!begun.start()) {
             stream = null;

@@ -2,7 +2,9 @@ package dev.varve.http.routes;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
+import dev.varve.service.RangeQuery;
 import dev.varve.service.SizeLimits;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The errors for requests that are too large. Each names the limit, the actual size, and the option that raises the
@@ -11,6 +13,28 @@ import dev.varve.service.SizeLimits;
 final class Limits {
 
     private Limits() {}
+
+    static void checkKey(byte[] key, SizeLimits limits) {
+        if (key.length > limits.keyBytesMax()) {
+            throw keyTooLarge(key.length, limits);
+        }
+    }
+
+    /** A bound may be one byte longer than a key: the first key after the longest one is a bound. */
+    static void checkBound(byte @Nullable [] bound, SizeLimits limits) {
+        if (bound != null && bound.length > limits.keyBytesMax() + 1) {
+            throw keyTooLarge(bound.length, limits);
+        }
+    }
+
+    /** Returns the range that a body names by a prefix or by bounds, if these are not too long. */
+    static RangeQuery range(
+            byte @Nullable [] prefix, byte @Nullable [] start, byte @Nullable [] end, SizeLimits limits) {
+        checkBound(prefix, limits);
+        checkBound(start, limits);
+        checkBound(end, limits);
+        return prefix == null ? RangeQuery.between(start, end) : RangeQuery.prefix(prefix);
+    }
 
     static ProblemException keyTooLarge(long actualBytes, SizeLimits limits) {
         return tooLarge(ErrorCode.KEY_TOO_LARGE, "The key has ", actualBytes, limits.keyBytesMax(), "--max-key-bytes");

@@ -11,6 +11,7 @@ import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
 import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadTerms;
@@ -64,7 +65,7 @@ final class OriginalContract {
         byte[] key = parameters.key();
         WriteTerms terms = parameters.writes();
         Conditions.OfWrite condition = onlyIfAbsent(parameters.head(), true) ? (put, _, _) -> put.ifAbsent(key) : null;
-        return new PutHandler(key, null, condition, terms, PUT);
+        return new PutHandler(key, Expiry.NEVER, condition, terms, PUT);
     }
 
     private static Endpoint.Handler read(Parameters parameters) {

@@ -1,6 +1,7 @@
 package dev.varve.http.routes;
 
 import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.Headers;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
@@ -14,6 +15,7 @@ import dev.varve.service.RevisionToken;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.WriteTerms;
 import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import java.util.function.BiFunction;
@@ -129,9 +131,7 @@ public final class Parameters {
     }
 
     private byte[] key(byte[] parsed) {
-        if (parsed.length > limits.keyBytesMax()) {
-            throw Limits.keyTooLarge(parsed.length, limits);
-        }
+        Limits.checkKey(parsed, limits);
         key = parsed;
         return parsed;
     }
@@ -212,15 +212,28 @@ public final class Parameters {
         return prefix;
     }
 
-    /** The optional position of a watch. */
+    /** The {@code key} of a watch, or else the keys with its {@link #prefix}. */
+    KeyRange keysToWatch() {
+        byte[] one = query.optional(QueryParameters.KEY, QueryParameters.KEY64);
+        byte[] prefix = prefix();
+        if (one != null && prefix.length > 0) {
+            throw new ProblemException(
+                    ErrorCode.MALFORMED_PARAMETER, "The query has \"key\" and also \"prefix\".", "Give one of them.");
+        }
+        return one == null ? KeyRange.prefix(prefix) : KeyRange.closed(key(one), one);
+    }
+
+    /** The optional position of a watch. A client of events repeats its first address, so its last event counts. */
     @Nullable
     RevisionToken after() {
-        String text = query.optionalText(QueryParameters.AFTER);
+        String lastEvent = head.lastEventId();
+        String text = lastEvent != null ? lastEvent : query.optionalText(QueryParameters.AFTER);
         RevisionToken token = text == null ? null : RevisionToken.parse(text);
         if (text != null && token == null) {
             throw new ProblemException(
-                    ErrorCode.MALFORMED_PARAMETER,
-                    "The query parameter \"after\" is not a valid revision.",
+                    lastEvent == null ? ErrorCode.MALFORMED_PARAMETER : ErrorCode.MALFORMED_REQUEST,
+                    (lastEvent == null ? "The query parameter \"after\"" : "The header " + Headers.LAST_EVENT_ID)
+                            + " is not a valid revision.",
                     "Give the revision of a line of a watch, or the header Varve-Revision of an answer.");
         }
         return token;

@@ -36,6 +36,18 @@ public final class Problems {
                 ErrorCode.KEY_NOT_FOUND, "There is no such key.", "Check the key; store it with PUT /v1/key.");
     }
 
+    /** A condition of a batch fails, although its keys may be unchanged. */
+    static Problem tooOld(int condition) {
+        return new Problem(
+                ErrorCode.PRECONDITION_FAILED,
+                "The revision of a condition is too old to tell whether its keys have changed, or is from another store:"
+                        + " \"condition\" is its index in \"if\", counted from 0.",
+                "Read the keys again, and send the revision of that answer. Nothing was changed.",
+                condition,
+                FailureReason.REVISION_TOO_OLD.code(),
+                FailureReason.NO_SHARD);
+    }
+
     /** The request came without TLS to a port that has a certificate. */
     static Problem tlsRequired() {
         return new Problem(

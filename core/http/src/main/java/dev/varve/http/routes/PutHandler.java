@@ -2,6 +2,7 @@ package dev.varve.http.routes;
 
 import dev.varve.http.net.Refusals;
 import dev.varve.sequencer.Write;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.Operation;
 import dev.varve.sequencer.operations.Result;
 import dev.varve.service.ServiceException;
@@ -9,30 +10,23 @@ import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import dev.varve.service.keys.KeyValueService;
 import dev.varve.service.uploads.Upload;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Stores the body of a request as the value of a key: at once, or at the end of a {@link PutUpload}.
  *
- * @param timeToLive null if the key does not expire
  * @param condition null if the write has none
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 record PutHandler(
-        byte[] key,
-        @Nullable Duration timeToLive,
-        Conditions.@Nullable OfWrite condition,
-        WriteTerms terms,
-        WriteAnswer answer)
+        byte[] key, Expiry expiry, Conditions.@Nullable OfWrite condition, WriteTerms terms, WriteAnswer answer)
         implements Endpoint.Handler {
 
     @Override
     public void handle(HttpConnection connection, Request request, byte[] value) {
-        Write put = timeToLive == null ? new Write().put(key, value) : new Write().put(key, value, timeToLive);
+        Write put = new Write().put(key, value, expiry);
         connection.submit(request, conditional(connection, put), terms, answer);
     }
 
@@ -76,8 +70,8 @@ record PutHandler(
 
     /** Sets the key to an upload whose pieces are stored, and closes the upload afterwards. */
     void finish(HttpConnection connection, Request request, Upload upload, int length) {
-        long micros = timeToLive == null ? 0 : TimeUnit.MICROSECONDS.convert(timeToLive);
-        Write write = conditional(connection, new Write().add(upload.finish(micros)));
+
+        Write write = conditional(connection, new Write().add(upload.finish(expiry)));
         Exchange exchange = new Exchange(connection, request, 0, terms.durability(), answer);
         exchange.submitted(write, length, connection.loop().now());
         exchange.finishes(upload);

@@ -18,6 +18,7 @@ import static dev.varve.protocol.QueryParameters.PREFIX;
 import static dev.varve.protocol.QueryParameters.PREFIX64;
 import static dev.varve.protocol.QueryParameters.READABLE_ONLY;
 import static dev.varve.protocol.QueryParameters.REVERSE;
+import static dev.varve.protocol.QueryParameters.REVISIONS;
 import static dev.varve.protocol.QueryParameters.SIZES;
 import static dev.varve.protocol.QueryParameters.START;
 import static dev.varve.protocol.QueryParameters.START64;
@@ -61,6 +62,7 @@ final class RangeEndpoints {
                             TYPES,
                             ITEMS,
                             SIZES,
+                            REVISIONS,
                             FOLDERS,
                             DELIMITER,
                             DELIMITER64,
@@ -95,8 +97,9 @@ final class RangeEndpoints {
         RangeQuery query = keysOnly ? shown.keysOnly() : shown;
         ReadTerms terms = parameters.reads();
         Content content = sizes ? Content.SIZE : keysOnly ? Content.NOTHING : Content.VALUE;
-        KeyHandler.RangeAnswer form =
-                countOnly ? COUNT : page(content, parameters.head().accept());
+        KeyHandler.RangeAnswer form = countOnly
+                ? COUNT
+                : page(content, parameters.flag(REVISIONS), parameters.head().accept());
         KeyHandler.RangeAnswer answer =
                 items ? new KeyHandler.RangeAnswer(form.mediaType(), form.body(), KeyHandler.ITEMS_BYTES) : form;
         return (connection, request, body) -> connection.keys().range(request, query, terms, answer);
@@ -115,16 +118,19 @@ final class RangeEndpoints {
         return directed.after(parameters.query().optional(AFTER, AFTER64)).limit(parameters.count(LIMIT));
     }
 
-    private static KeyHandler.RangeAnswer page(Content content, @Nullable String accept) {
+    private static KeyHandler.RangeAnswer page(Content content, boolean revisions, @Nullable String accept) {
         if (KeysJson.TTL_FROM_START.equals(accept)) {
             return new KeyHandler.RangeAnswer(
                     KeysJson.TTL_FROM_START,
-                    entries -> new RangeSource(entries, new RangeForm.Page(content, false, entries.timeMicros())));
+                    entries -> new RangeSource(
+                            entries,
+                            new RangeForm.Page(new KeysJson(false), content, revisions, entries.timeMicros())));
         }
         boolean lines = AcceptHeader.names(accept, KeysJson.LINES);
         return new KeyHandler.RangeAnswer(
                 lines ? KeysJson.LINES : AnswerWriter.JSON,
-                entries -> new RangeSource(entries, new RangeForm.Page(content, lines, RangeForm.Page.NOW)));
+                entries -> new RangeSource(
+                        entries, new RangeForm.Page(new KeysJson(lines), content, revisions, RangeForm.Page.NOW)));
     }
 
     private static Endpoint.Handler delete(Parameters parameters) {

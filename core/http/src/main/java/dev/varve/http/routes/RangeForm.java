@@ -3,13 +3,15 @@ package dev.varve.http.routes;
 import dev.varve.protocol.EntriesJson;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.LongValue;
+import dev.varve.service.RangeQuery;
 import dev.varve.service.keys.RangeEntries;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * How a route writes the entries of a range. After each of the first three methods, {@link #drain} is called until it
- * returns true.
+ * returns true. Each query of the entries has its own {@link #begin} and {@link #end}.
  */
 interface RangeForm {
 
@@ -71,16 +73,18 @@ interface RangeForm {
 
         private final KeysJson json;
         private final Content content;
+        private final boolean withRevisions;
         private final long startMicros;
         private byte @Nullable [] lastKey;
 
         /**
-         * @param lines true for a line for each entry
+         * @param withRevisions true if each key has its revision
          * @param startMicros the time from which each time to live counts; {@link #NOW} for that of its entry
          */
-        Page(Content content, boolean lines, long startMicros) {
+        Page(KeysJson json, Content content, boolean withRevisions, long startMicros) {
             this.startMicros = startMicros;
-            this.json = new KeysJson(lines);
+            this.json = json;
+            this.withRevisions = withRevisions;
             this.content = content;
         }
 
@@ -93,6 +97,8 @@ interface RangeForm {
         public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
             byte[] key = entries.key();
             lastKey = key;
+            boolean hasRevision = withRevisions && content != Content.SIZE && step != RangeEntries.Step.FOLDER;
+            json.setRevision(hasRevision ? entries.keyRevision().toString() : null);
             if (step == RangeEntries.Step.FOLDER) {
                 json.folder(key);
                 return;
@@ -134,6 +140,74 @@ interface RangeForm {
             json.end(
                     beyond == RangeEntries.Step.END ? null : lastKey,
                     entries.token().toString());
+            return true;
+        }
+
+        @Override
+        public boolean drain(ByteBuffer out) {
+            return json.drain(out);
+        }
+    }
+
+    /**
+     * The answer of {@code POST /v1/read}. Its first queries are those of its keys, and each further one has a page.
+     */
+    final class Read implements RangeForm {
+
+        private final KeysJson json = new KeysJson(false);
+
+        private final int keyCount;
+        private final List<RangeQuery> ranges;
+
+        /** The index of the present query. */
+        private int query = -1;
+
+        private Page page = page(Page.Content.VALUE);
+        private boolean hasEntry;
+
+        Read(int keyCount, List<RangeQuery> ranges) {
+            this.keyCount = keyCount;
+            this.ranges = ranges;
+        }
+
+        private Page page(Page.Content content) {
+            return new Page(json, content, true, Page.NOW);
+        }
+
+        @Override
+        public void begin() {
+            hasEntry = false;
+            if (++query == 0) {
+                json.begin();
+            }
+            if (query == keyCount) {
+                json.beginRanges();
+            }
+            if (query >= keyCount) {
+                json.beginRange(query == keyCount);
+                page = page(ranges.get(query - keyCount).withValues() ? Page.Content.VALUE : Page.Content.NOTHING);
+            }
+        }
+
+        @Override
+        public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
+            hasEntry = true;
+            page.entry(entries, step, out);
+        }
+
+        @Override
+        public boolean end(RangeEntries entries) {
+            if (query >= keyCount && !page.end(entries)) {
+                return false;
+            } else if (query < keyCount && !hasEntry) {
+                json.missing();
+            }
+            if (query == keyCount + ranges.size() - 1) {
+                if (ranges.isEmpty()) {
+                    json.beginRanges();
+                }
+                json.endRead(entries.token().toString());
+            }
             return true;
         }
 

@@ -7,11 +7,14 @@ import dev.varve.storage.StoredCursor;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** Produces the entries of a range, and reads them while the client receives them. */
+/** Produces the entries of one or more ranges, and reads them while the client receives them. */
 final class RangeSource implements BodySource {
 
     /** How many steps without output a piece may take, so that other reads have their turn. */
     private static final int IDLE_STEPS_MAX = 10_000;
+
+    /** The start of a further query counts as this many steps. */
+    private static final int SEEK_STEPS = 50;
 
     private final RangeEntries entries;
     private final RangeForm form;
@@ -87,11 +90,20 @@ final class RangeSource implements BodySource {
             case COLLECTION, PART, FOLDER -> form.entry(entries, step, out);
             case NOTHING -> idleSteps++;
             case PAUSE -> idleSteps += StoredCursor.PAUSE_KEYS;
-            case END -> {
-                isAtEnd = true;
-                ended = form.end(entries);
-                idleSteps += ended ? 0 : StoredCursor.PAUSE_KEYS;
-            }
+            case END -> end();
+        }
+    }
+
+    private void end() {
+        isAtEnd = true;
+        if (!form.end(entries)) {
+            idleSteps += StoredCursor.PAUSE_KEYS;
+        } else if (entries.nextQuery()) {
+            isAtEnd = false;
+            idleSteps += SEEK_STEPS;
+            form.begin();
+        } else {
+            ended = true;
         }
     }
 

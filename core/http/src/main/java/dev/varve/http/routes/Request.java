@@ -4,9 +4,12 @@ import dev.varve.http.metrics.OperationKind;
 import dev.varve.http.net.TimedRequest;
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.Routes;
+import dev.varve.protocol.WatchJson;
 import dev.varve.sequencer.Consistency;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -67,11 +70,15 @@ public record Request(
             long timeoutNanosDefault,
             SizeLimits limits,
             Consistency reads,
-            Authentication authentication) {
+            Authentication authentication,
+            OriginCheck origins) {
         Endpoints.Resource resource = routes.at(head.method(), head.path());
         Caller sender = isOpen(head, resource)
                 ? authentication.callerIfValid(head.authorization())
                 : authentication.caller(head.authorization(), nowNanos);
+        if (head.fromOtherSite()) {
+            origins.check(head, sender, nowNanos);
+        }
         if (resource == null) {
             throw new ProblemException(
                     ErrorCode.NO_SUCH_ROUTE,
@@ -99,13 +106,6 @@ public record Request(
                     ErrorCode.METHOD_NOT_ALLOWED,
                     head.path() + " takes " + resource.allow() + " only.",
                     "Use one of these methods.");
-        }
-        if (head.fromOtherSite() && head.method().equals("POST")) {
-            throw new ProblemException(
-                    ErrorCode.CROSS_SITE,
-                    "A browser sent this request for a page of another site (see Sec-Fetch-Site or Origin).",
-                    "Send the request from the server of that site instead; nothing was changed. Behind a proxy, let"
-                            + " the proxy pass on Host with its port.");
         }
         String bodyChanger = head.bodyChanger();
         if (bodyChanger != null && endpoint.body().keeps() && (head.hasBody() || endpoint.body() != BodyRule.EMPTY)) {
@@ -200,6 +200,14 @@ public record Request(
     /** How the body is read. */
     BodyRule body() {
         return endpoint == null || handler == null ? BodyRule.NONE : endpoint.body();
+    }
+
+    /** Returns whether this is a watch whose client takes server-sent events, and no lines. */
+    boolean wantsEvents() {
+        return head != null
+                && head.path().equals(Routes.WATCH)
+                && AcceptHeader.names(head.accept(), WatchJson.EVENTS)
+                && !AcceptHeader.names(head.accept(), KeysJson.LINES);
     }
 
     boolean prefersJson() {

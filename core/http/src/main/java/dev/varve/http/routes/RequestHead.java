@@ -5,6 +5,7 @@ import dev.varve.protocol.Headers;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
+import dev.varve.protocol.Routes;
 import io.netty.handler.codec.http.FullHttpRequest;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaderValues;
@@ -36,7 +37,10 @@ import org.jspecify.annotations.Nullable;
  * @param range the {@code Range} header as received, or null. Several are joined by a line end
  * @param authorization the {@code Authorization} header as received, or null. Several are joined by a line end
  * @param minRevision the {@code Varve-Min-Revision} header as received, or null
+ * @param lastEventId the {@code Last-Event-ID} header of a watch as received, or null
  * @param fromOtherSite true if a browser sent the request for a page of another site
+ * @param otherOrigin the origin of that page, or null
+ * @param isPreflight true if the browser only asks whether that page may send a request
  * @param bodyChanger the header that makes the body something else than the value, or null. See
  *     {@link #bodyChanger(HttpHeaders)}
  */
@@ -54,7 +58,10 @@ public record RequestHead(
         @Nullable String range,
         @Nullable String authorization,
         @Nullable String minRevision,
+        @Nullable String lastEventId,
         boolean fromOtherSite,
+        @Nullable String otherOrigin,
+        boolean isPreflight,
         @Nullable String bodyChanger) {
 
     private static final String REMEDY = "Send a valid HTTP/1.1 request (RFC 9112). The connection is closed.";
@@ -86,9 +93,11 @@ public record RequestHead(
         String target = request.uri();
         int pathFrom = pathStart(target);
         int pathTo = pathEnd(target, pathFrom);
+        String path = pathFrom == pathTo ? "/" : unescaped(target.substring(pathFrom, pathTo));
+        boolean fromOtherSite = isFromOtherSite(headers);
         return new RequestHead(
                 request.method().name(),
-                pathFrom == pathTo ? "/" : unescaped(target.substring(pathFrom, pathTo)),
+                path,
                 pathTo < target.length() ? target.substring(pathTo + 1) : "",
                 http10,
                 HttpUtil.isKeepAlive(request),
@@ -100,7 +109,10 @@ public record RequestHead(
                 only(headers, HttpHeaderNames.RANGE),
                 authorization(headers),
                 only(headers, MIN_REVISION),
-                isFromOtherSite(headers),
+                path.equals(Routes.WATCH) ? only(headers, Headers.LAST_EVENT_ID) : null,
+                fromOtherSite,
+                fromOtherSite ? headers.get(HttpHeaderNames.ORIGIN) : null,
+                fromOtherSite && headers.contains(HttpHeaderNames.ACCESS_CONTROL_REQUEST_METHOD),
                 bodyChanger(headers));
     }
 
@@ -253,8 +265,7 @@ public record RequestHead(
     }
 
     /**
-     * Returns whether a browser sent the request for a page of another site. Before a PUT or DELETE for such a page, a
-     * browser sends a preflight request, which this server refuses. Before a plain POST it sends none. Browsers send
+     * Returns whether a browser sent the request for a page of another site. Browsers send
      * {@code Sec-Fetch-Site} only to servers on the same machine or behind TLS; for other servers {@code Origin}
      * decides. A proxy may have changed {@code Host}, so {@code X-Requested-With: varve} overrules {@code Origin}: a
      * page of another site cannot send it without a preflight request. The value matters, because Android's WebView

@@ -16,6 +16,7 @@ import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpObject;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.LastHttpContent;
+import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -231,7 +232,8 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
                     connection.requestNanos(),
                     server.limits(),
                     connection.loop().network().reads(),
-                    connection.authentication());
+                    connection.authentication(),
+                    server.origins());
         } catch (ProblemException e) {
             refuseBeforeBody(head, refused(head, now), e.problem());
             return;
@@ -460,6 +462,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     protected void next() {
         request = null;
         body = null;
+        connection.setBodyKeys(List.of());
         connection.keys().releaseDownload();
         super.next();
     }

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class ServerContext extends PortContext {
 
     private final Endpoints routes;
+    private final OriginCheck origins;
     private final ReadPool readPool;
     private final NetworkContext network;
     private volatile HostCheck hostCheck = HostCheck.NONE;
@@ -29,9 +30,15 @@ public final class ServerContext extends PortContext {
     private volatile @Nullable String browserPage;
 
     ServerContext(
-            Endpoints routes, SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security) {
+            Endpoints routes,
+            OriginCheck origins,
+            SizeLimits limits,
+            ReadPool readPool,
+            NetworkContext network,
+            PortSecurity security) {
         super(limits, security);
         this.routes = routes;
+        this.origins = origins;
         this.readPool = readPool;
         this.network = network;
     }
@@ -109,6 +116,10 @@ public final class ServerContext extends PortContext {
     /** The maximum size of the header section. Netty joins folded lines in quadratic time, so this must be small. */
     int headerBytesMax() {
         return 8 << 10;
+    }
+
+    OriginCheck origins() {
+        return origins;
     }
 
     /** The check of {@code Host} headers. */

@@ -6,6 +6,7 @@ import dev.varve.http.metrics.OperationKind;
 import dev.varve.http.net.Refusals;
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.OpenApiPart;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.Routes;
 import dev.varve.service.AccessControl;
@@ -30,6 +31,12 @@ final class ServerEndpoints {
                     .withoutStore(),
             Endpoint.read(Routes.OPENAPI, Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::openApi)
                     .withoutStore(),
+            Endpoint.read(
+                            Routes.OPENAPI_KEYS,
+                            Permission.NONE,
+                            OperationKind.OTHER,
+                            parameters -> ServerEndpoints::openApiOfKeys)
+                    .withoutStore(),
             Endpoint.read(Routes.LIVEZ, Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::live)
                     .withoutStore(),
             Endpoint.read(Routes.READYZ, Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::ready)
@@ -51,6 +58,7 @@ final class ServerEndpoints {
           POST   /v1/increment?key=K   add 1 to a counter
           GET    /v1/keys?prefix=P     the entries whose keys begin with P
           DELETE /v1/keys?prefix=P     remove all of them
+          POST   /v1/read              several keys and ranges at one moment
           POST   /v1/batch             several changes at once, under conditions
           GET    /v1/watch?prefix=P    their changes as they are made
           PUT    /put?key=K            store the body under K
@@ -59,7 +67,7 @@ final class ServerEndpoints {
           POST   /batchput             store a JSON object of keys and values at once
           DELETE /delete?key=K         remove K
           GET    /v1/cluster           the nodes and their states
-          GET    /livez /readyz /metrics /openapi.json
+          GET    /livez /readyz /metrics /openapi.json /openapi/keys.json
         """);
 
     private ServerEndpoints() {}
@@ -87,10 +95,15 @@ final class ServerEndpoints {
         connection.json(request, Description.JSON);
     }
 
+    private static void openApiOfKeys(HttpConnection connection, Request request, byte[] body) {
+        connection.json(request, Description.KEYS);
+    }
+
     /** The description, which is read on first use. */
     private static final class Description {
 
         private static final byte[] JSON = read();
+        private static final byte[] KEYS = OpenApiPart.of(JSON, "keys");
 
         private static byte[] read() {
             try (InputStream file = ServerEndpoints.class.getResourceAsStream("openapi.json")) {

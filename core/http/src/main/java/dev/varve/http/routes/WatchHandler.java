@@ -16,6 +16,7 @@ import dev.varve.service.watch.LargeStrings;
 import dev.varve.service.watch.Watch;
 import dev.varve.service.watch.WatchedWrite;
 import dev.varve.service.watch.Watcher;
+import dev.varve.storage.KeyRange;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.time.Duration;
@@ -28,7 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers a watch with a line for each write.
+ * Answers a watch with a line or a server-sent event for each write.
  *
  * <p>While the client keeps up, it is given each line as soon as there is one, and the watch holds no memory between
  * them. At most {@value WatchPiece#BYTES_MAX} bytes wait for the socket. If there would be more, the watch is behind:
@@ -42,6 +43,8 @@ final class WatchHandler implements Watcher {
     static final List<Endpoint> ENDPOINTS =
             List.of(Endpoint.read(Routes.WATCH, Permission.READ, OperationKind.OTHER, WatchHandler::parse)
                     .only(
+                            QueryParameters.KEY,
+                            QueryParameters.KEY64,
                             QueryParameters.PREFIX,
                             QueryParameters.PREFIX64,
                             QueryParameters.AFTER,
@@ -54,12 +57,14 @@ final class WatchHandler implements Watcher {
     private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     private static final byte[] NOTHING = new byte[0];
     private static final byte[] HEARTBEAT_LINE = {'\n'};
+    private static final byte[] HEARTBEAT_COMMENT = {':', '\n', '\n'};
     private static final Logger logger = LoggerFactory.getLogger(WatchHandler.class);
 
     private final HttpConnection connection;
     private final Request request;
     private final boolean fromNow;
     private final boolean withTypes;
+    private final boolean asEvents;
     private final LargeStrings largeStrings;
     private final long heartbeatNanos;
 
@@ -105,12 +110,13 @@ final class WatchHandler implements Watcher {
         this.request = request;
         this.fromNow = fromNow;
         this.withTypes = withTypes;
+        this.asEvents = request.wantsEvents();
         this.largeStrings = largeStrings;
         this.heartbeatNanos = heartbeatNanos;
     }
 
     private static Endpoint.Handler parse(Parameters parameters) {
-        byte[] prefix = parameters.prefix();
+        KeyRange keys = parameters.keysToWatch();
         RevisionToken after = parameters.after();
         String text = parameters.query().optionalText(QueryParameters.HEARTBEAT);
         Duration heartbeat = text == null ? HEARTBEAT : ParameterText.heartbeat(QueryParameters.HEARTBEAT, text);
@@ -129,7 +135,7 @@ final class WatchHandler implements Watcher {
                                 "Watch another node, or start the server with more --memory."));
                 return;
             }
-            connection.server().watches().open(request.caller(), prefix, after, deadline, handler);
+            connection.server().watches().open(request.caller(), keys, after, deadline, handler);
         };
     }
 
@@ -201,13 +207,14 @@ final class WatchHandler implements Watcher {
         connection.setWatching(this);
         reportedRevision = begun.position();
         checkedNanos = connection.loop().now();
-        send(fromNow ? WatchJson.progress(token(reportedRevision)) : NOTHING);
+        send(fromNow ? progressLine(reportedRevision) : NOTHING);
     }
 
     @Override
     public boolean changed(WatchedWrite write) {
-        byte[] line = write.encoded(
+        byte[] shared = write.encoded(
                 withTypes, each -> WatchLines.whole(incarnation(), withTypes, each, WatchPiece.BYTES_MAX));
+        byte[] line = asEvents && shared.length > 0 ? WatchJson.event(token(write.revision()), shared) : shared;
         if (pendingBytes + line.length > WatchPiece.BYTES_MAX) {
             flush(); // The socket usually takes everything at once.
         }
@@ -244,7 +251,12 @@ final class WatchHandler implements Watcher {
     private void sendProgress(long revision) {
         boolean moved = revision > reportedRevision;
         reportedRevision = Math.max(revision, reportedRevision);
-        send(moved ? WatchJson.progress(token(revision)) : HEARTBEAT_LINE);
+        send(moved ? progressLine(revision) : asEvents ? HEARTBEAT_COMMENT : HEARTBEAT_LINE);
+    }
+
+    private byte[] progressLine(long revision) {
+        byte[] line = WatchJson.progress(token(revision));
+        return asEvents ? WatchJson.event(token(revision), line) : line;
     }
 
     private long incarnation() {
@@ -322,7 +334,7 @@ final class WatchHandler implements Watcher {
     /** Produces the next piece when there is memory for it. */
     private void read(Watch open) {
         reading = true;
-        WatchLines encoder = lines == null ? new WatchLines(incarnation(), withTypes) : lines;
+        WatchLines encoder = lines == null ? new WatchLines(incarnation(), withTypes, asEvents) : lines;
         lines = encoder;
         if (neededBytes > 0 || heldBytes == 0) {
             connection.reader().releaseLease(); // A request that holds memory must not wait for more.
@@ -451,7 +463,7 @@ final class WatchHandler implements Watcher {
             connection.abort();
             return;
         }
-        connection.write(chunk(line));
+        connection.write(chunk(asEvents ? WatchJson.event(null, line) : line));
         if (!request.http10()) {
             connection.write(Unpooled.wrappedBuffer(AnswerStream.LAST_CHUNK));
         }

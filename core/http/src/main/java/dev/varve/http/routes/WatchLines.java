@@ -19,7 +19,7 @@ final class WatchLines {
 
     private final String incarnation;
     private final boolean withTypes;
-    private final WatchJson json = new WatchJson();
+    private final WatchJson json;
 
     private final ChangeVisitor changes = new ChangeVisitor() {
         @Override
@@ -59,7 +59,8 @@ final class WatchLines {
     private int described;
     private boolean inLine;
 
-    WatchLines(long incarnation, boolean withTypes) {
+    WatchLines(long incarnation, boolean withTypes, boolean asEvents) {
+        this.json = new WatchJson(asEvents);
         this.withTypes = withTypes;
         this.incarnation = Long.toHexString(incarnation) + "-";
     }
@@ -112,7 +113,7 @@ final class WatchLines {
 
     /** Returns the whole line of a write; an empty array if it has more than {@code bytesMax} bytes. */
     static byte[] whole(long incarnation, boolean withTypes, WatchedWrite write, int bytesMax) {
-        WatchLines lines = new WatchLines(incarnation, withTypes);
+        WatchLines lines = new WatchLines(incarnation, withTypes, false);
         long most = LINE_BYTES + ESCAPED_BYTES_MAX * write.bytes();
         ByteBuffer room = ByteBuffer.allocate((int) Math.min(bytesMax, most));
         lines.add(write);

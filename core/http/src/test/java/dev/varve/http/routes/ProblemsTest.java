@@ -3,6 +3,7 @@ package dev.varve.http.routes;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.http.options.AllowedOrigins;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.service.ServiceException;
@@ -55,7 +56,7 @@ class ProblemsTest {
     @ParameterizedTest
     @EnumSource
     void eachErrorCanBeAnswered(ErrorCode code) {
-        AnswerWriter answers = new AnswerWriter(new HeadWriter());
+        AnswerWriter answers = new AnswerWriter(new HeadWriter(new OriginCheck(AllowedOrigins.NONE)));
         Request request = Request.refused(new Endpoints(List.of()), null, 0, true, null);
         ByteBuf answer = answers.problem(
                 UnpooledByteBufAllocator.DEFAULT, request, false, new Problem(code, "Something is wrong.", "Wait."), 0);

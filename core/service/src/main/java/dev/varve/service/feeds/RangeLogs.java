@@ -58,7 +58,7 @@ public interface RangeLogs {
      *
      * @param after null to begin with the next write
      */
-    void start(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Start start);
+    void start(Caller caller, KeyRange keys, @Nullable RevisionToken after, long deadlineNanos, Start start);
 
     /** Returns a position behind all writes so far, for a watch that cannot go on. */
     long newestPosition();

@@ -79,13 +79,13 @@ final class RootLog implements RangeLogs {
     }
 
     @Override
-    public void start(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Start start) {
-        confirm(List.of(KeyRange.prefix(prefix)), node.startDeadline(deadlineNanos), (ranges, failure) -> {
+    public void start(Caller caller, KeyRange keys, @Nullable RevisionToken after, long deadlineNanos, Start start) {
+        confirm(List.of(keys), node.startDeadline(deadlineNanos), (ranges, failure) -> {
             try {
                 if (failure != null) {
                     throw failure;
                 } else if (isReplaced()) { // The root's revisions after its split are no positions.
-                    node.ranges().start(caller, prefix, after, deadlineNanos, start);
+                    node.ranges().start(caller, keys, after, deadlineNanos, start);
                 } else {
                     place(
                             caller.tenant(),

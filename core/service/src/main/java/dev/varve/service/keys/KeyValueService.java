@@ -6,6 +6,7 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.sequencer.Command;
 import dev.varve.sequencer.CommandRights;
 import dev.varve.sequencer.Condition;
+import dev.varve.sequencer.Consistency;
 import dev.varve.sequencer.Outcome;
 import dev.varve.sequencer.RequestId;
 import dev.varve.sequencer.Write;
@@ -160,8 +161,14 @@ public final class KeyValueService {
                 outcome.failed(caller.refusal(ServiceException.ofWrite(refusal)));
                 return;
             }
-            now.require(Permission.WRITE); // Even a command that changes nothing can log its name.
+            // Even a command that changes nothing can log its name, unless it has only conditions.
+            now.require(command.onlyChecks() ? Permission.READ : Permission.WRITE);
             limits.check(command);
+            if (command.needsLevelTen() && !hasLevelTen()) {
+                throw new ServiceException(
+                        ServiceException.Kind.UNSUPPORTED_VERSION,
+                        "the write needs a cluster whose upgrade to 0.7.0 is complete; nothing was written");
+            }
         } catch (ServiceException e) { // Such as a secret that has just expired.
             outcome.failed(e);
             return;
@@ -190,6 +197,33 @@ public final class KeyValueService {
     /** Applies operations that {@linkplain Operation#onlyReads only read}, as of one moment. */
     public void read(Caller caller, List<Operation> operations, ReadTerms terms, ResultsReader reader) {
         ranges().operations(caller, operations, terms, reader);
+    }
+
+    /**
+     * Reads keys and ranges as of one moment. The caller needs the right to read them all. The revision of the answer
+     * serves a {@link Condition.Unchanged} of whatever it shows.
+     *
+     * @param keys may be empty if there is a range
+     */
+    public void read(Caller caller, List<byte[]> keys, List<RangeQuery> ranges, ReadTerms terms, MultiReader reader) {
+        Reading.guarded(reader, () -> {
+            Caller now = caller.current();
+            for (int i = 0; i < keys.size(); i++) {
+                now.require(Permission.READ, keys.get(i));
+            }
+            MultiRead read = new MultiRead(ranges(), caller, keys, ranges, terms, reader, served.replica()::timeMicros);
+            // Only a snapshot tells the lag of a stale read, and passes no prepared rows with its revision.
+            if (served.isStandalone() || (terms.consistency() != Consistency.STALE && hasLevelTen())) {
+                read.begin();
+            } else {
+                read.stream();
+            }
+        });
+    }
+
+    /** Returns whether all nodes know a write {@linkplain Write#inOrder that changes a key twice}. */
+    public boolean takesRepeatedKeys() {
+        return hasLevelTen();
     }
 
     /** Returns whether all nodes know {@link Condition.Unchanged}, and the two reads for it. */
@@ -246,7 +280,7 @@ public final class KeyValueService {
 
     /** Reads a range. The caller needs the right to read every key that can be in it. */
     public void range(Caller caller, RangeQuery query, ReadTerms terms, RangeReader reader) {
-        ranges().range(caller, query, terms, reader, reader::range);
+        ranges().range(caller, List.of(query), terms, reader, reader::range);
     }
 
     /**
@@ -257,7 +291,7 @@ public final class KeyValueService {
     public void download(Caller caller, byte[] key, ReadTerms terms, ReadRequest request, Consumer<Download> receiver) {
         ranges().range(
                         caller,
-                        RangeQuery.closed(key, key).keysOnly(),
+                        List.of(RangeQuery.closed(key, key).keysOnly()),
                         terms,
                         request,
                         (entries, _, lag) ->

@@ -3,6 +3,7 @@ package dev.varve.service.keys;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.sequencer.collections.Head;
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.service.Folders;
 import dev.varve.service.RangeQuery;
@@ -10,6 +11,9 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -50,8 +54,25 @@ public final class ListCursor implements AutoCloseable {
     public ListCursor(StoredKeys stored, RangeQuery query, List<KeyRange> parts) {
         this.stored = stored;
         this.query = query;
-        this.parts = query.order() == Order.ASCENDING ? parts : parts.reversed();
         this.rest = query.keys();
+        List<KeyRange> own = overlapping(parts, rest);
+        this.parts = query.order() == Order.ASCENDING ? own : own.reversed();
+    }
+
+    /** Thousands of queries may share as many parts. */
+    private static List<KeyRange> overlapping(List<KeyRange> parts, KeyRange keys) {
+        if (parts.size() < 2) {
+            return parts;
+        }
+        int found =
+                Collections.binarySearch(parts, keys, Comparator.comparing(Descriptor::start, Arrays::compareUnsigned));
+        int from = found >= 0 ? found : -found - 1;
+        from -= from > 0 && parts.get(from - 1).overlaps(keys) ? 1 : 0;
+        int to = from;
+        while (to < parts.size() && parts.get(to).overlaps(keys)) {
+            to++;
+        }
+        return parts.subList(from, to);
     }
 
     /** See {@link StoredCursor#longValueAhead}. */

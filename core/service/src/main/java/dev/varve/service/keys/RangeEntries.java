@@ -17,9 +17,12 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.Reading;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
 import java.time.Instant;
+import java.util.Iterator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -61,23 +64,33 @@ public final class RangeEntries implements AutoCloseable {
     private final Reading reading;
     private final Store store;
     private final CollectionTypes collections;
-    private final RangeQuery query;
+    private final Iterator<RangeQuery> later;
+    private RangeQuery query;
     private long left;
 
     private RangeSnapshots snapshots;
     private @Nullable ListCursor cursor;
+
+    /** The ranges of the snapshots; null until they are open. */
+    private @Nullable List<KeyRange> ranges;
 
     /** Reads the collection at which the cursor stands; null if it has no further parts. */
     private @Nullable PartReader parts;
 
     private long part;
 
-    /** Creates the entries of a query, for a read of the root. */
-    public RangeEntries(Reading reading, CollectionTypes collections, RangeQuery query, RangeSnapshots snapshots) {
+    /**
+     * Creates the entries of some queries, for a read of the root. They begin with those of the first query.
+     *
+     * @param queries only a query that stands alone may be {@linkplain RangeQuery#readableOnly limited by rights}
+     */
+    public RangeEntries(
+            Reading reading, CollectionTypes collections, List<RangeQuery> queries, RangeSnapshots snapshots) {
         this.reading = reading;
         this.store = reading.store;
         this.collections = collections;
-        this.query = query;
+        this.later = queries.iterator();
+        this.query = later.next();
         this.snapshots = snapshots;
         this.left = query.limit();
     }
@@ -179,6 +192,18 @@ public final class RangeEntries implements AutoCloseable {
         } catch (RuntimeException e) {
             throw ServiceException.ofRead(e);
         }
+    }
+
+    /** Goes on with the entries of the next query. Returns false if there is none. */
+    public boolean nextQuery() {
+        if (!later.hasNext()) {
+            return false;
+        }
+        open().close();
+        cursor = null;
+        query = later.next();
+        left = query.limit();
+        return true;
     }
 
     /** The key of the present entry, or the present folder. */
@@ -325,7 +350,9 @@ public final class RangeEntries implements AutoCloseable {
     private ListCursor open() {
         if (cursor == null) {
             var _ = begin();
-            cursor = new ListCursor(snapshots.keys(), query, snapshots.ranges());
+            StoredKeys keys = snapshots.keys();
+            ranges = ranges == null ? snapshots.ranges() : ranges;
+            cursor = new ListCursor(keys, query, ranges);
         }
         return cursor;
     }

@@ -52,11 +52,16 @@ public interface RangeMap {
 
     void items(Caller caller, ItemsQuery query, ReadTerms terms, ItemsReader reader);
 
-    /** Confirms the ranges of a query, and passes its entries on. */
-    void range(Caller caller, RangeQuery query, ReadTerms terms, ReadRequest request, RangeEntries.Receiver receiver);
+    /** Confirms the ranges of some queries, and passes their entries on, which show one moment. */
+    void range(
+            Caller caller,
+            List<RangeQuery> queries,
+            ReadTerms terms,
+            ReadRequest request,
+            RangeEntries.Receiver receiver);
 
-    /** Returns snapshots for a query whose answer has begun. Their first use opens them. */
-    RangeSnapshots snapshots(Reading root, RangeQuery query);
+    /** Returns snapshots for queries whose answer has begun. Their first use opens them. */
+    RangeSnapshots snapshots(Reading root, List<RangeQuery> queries);
 
     /** Scans the keys that follow one, or all for null. */
     void keys(Caller caller, byte @Nullable [] after, ReadTerms terms, KeysReader reader);

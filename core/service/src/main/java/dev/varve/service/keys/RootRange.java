@@ -222,17 +222,22 @@ public final class RootRange implements RangeMap {
 
     @Override
     public void range(
-            Caller caller, RangeQuery query, ReadTerms terms, ReadRequest request, RangeEntries.Receiver receiver) {
-        scan(caller, terms, request, next -> next.range(caller, query, terms, request, receiver), reading -> {
-            caller.current().require(Permission.READ, query); // Rights that were revoked before are gone now.
-            RangeEntries entries = new RangeEntries(reading, collections, query, snapshots(reading, query));
+            Caller caller,
+            List<RangeQuery> queries,
+            ReadTerms terms,
+            ReadRequest request,
+            RangeEntries.Receiver receiver) {
+        scan(caller, terms, request, next -> next.range(caller, queries, terms, request, receiver), reading -> {
+            Caller now = caller.current(); // Rights that were revoked before are gone now.
+            queries.forEach(query -> now.require(Permission.READ, query));
+            RangeEntries entries = new RangeEntries(reading, collections, queries, snapshots(reading, queries));
             receiver.accept(entries, reading.store.revision(), reading.lag());
         });
     }
 
     @Override
-    public RangeSnapshots snapshots(Reading root, RangeQuery query) {
-        return new RootSnapshot(root, query, handover);
+    public RangeSnapshots snapshots(Reading root, List<RangeQuery> queries) {
+        return new RootSnapshot(root, queries, handover);
     }
 
     @Override

@@ -29,13 +29,14 @@ final class RootSnapshot implements RangeSnapshots {
 
     private @Nullable Snapshot snapshot;
 
-    /** Creates the snapshot of a query. Its answer may have begun, so the successor goes on after a split. */
-    RootSnapshot(Reading reading, RangeQuery query, Handover<RangeMap> handover) {
+    /** Creates the snapshot of some queries. Their answer may have begun, so the successor goes on after a split. */
+    RootSnapshot(Reading reading, List<RangeQuery> queries, Handover<RangeMap> handover) {
+        RangeQuery query = queries.getFirst();
         this.reading = reading;
         this.ranges = query.isReadableOnly()
                 ? ReadableRanges.of(reading.caller.current().user(), query.keys())
                 : WHOLE;
-        this.afterSplit = split -> handover.after(split).snapshots(reading, query);
+        this.afterSplit = split -> handover.after(split).snapshots(reading, queries);
     }
 
     /** Creates the snapshot of a scan, which fails after a split. */

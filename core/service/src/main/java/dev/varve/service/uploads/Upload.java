@@ -3,6 +3,7 @@ package dev.varve.service.uploads;
 import dev.varve.sequencer.UploadStep;
 import dev.varve.sequencer.Write;
 import dev.varve.sequencer.operations.ChunkedString;
+import dev.varve.sequencer.operations.Expiry;
 import dev.varve.sequencer.operations.Operation;
 import dev.varve.sequencer.operations.Result;
 import dev.varve.service.Caller;
@@ -211,9 +212,13 @@ public final class Upload {
     /**
      * Returns the operation that sets the key. Called once, when all pieces have ended without a failure.
      *
-     * @param timeToLiveMicros 0 if the key does not expire
+     * @param expiry a time to live, {@link Expiry#NEVER} or {@link Expiry#KEEP}
      */
-    public Operation finish(long timeToLiveMicros) {
+    public Operation finish(Expiry expiry) {
+        return finish(expiry.equals(Expiry.KEEP) ? UploadStep.Finish.KEEP : expiry.micros());
+    }
+
+    private Operation finish(long timeToLiveMicros) {
         int shift = Integer.numberOfTrailingZeros(chunk.capacity());
         byte[] hash = digest == null ? null : digest.digest();
         return new UploadStep.Finish(key, generation, length, shift, storedChunks, timeToLiveMicros, hash);

@@ -41,7 +41,6 @@ public final class Watch {
 
     private final Watches all;
     private final Watcher watcher;
-    private final byte[] prefix;
     private final KeyRange keys;
     private final Tenant tenant;
     private final long openedNanos;
@@ -96,22 +95,17 @@ public final class Watch {
         CLOSED
     }
 
-    Watch(Watches all, Watcher watcher, Caller caller, byte[] prefix, long position, boolean readsFirst) {
+    Watch(Watches all, Watcher watcher, Caller caller, KeyRange keys, long position, boolean readsFirst) {
         this.all = all;
         this.watcher = watcher;
         this.caller = caller;
         this.tenant = caller.tenant();
-        this.prefix = prefix;
-        this.keys = KeyRange.prefix(prefix);
+        this.keys = keys;
         this.position = position;
         this.readsFirst = readsFirst;
         this.openedNanos = watcher.nowNanos();
         this.largeStrings = watcher.largeStrings();
         this.heldNanos = openedNanos - HOLD_NANOS;
-    }
-
-    byte[] prefix() {
-        return prefix;
     }
 
     KeyRange keys() {
@@ -390,7 +384,7 @@ public final class Watch {
         Caller known = caller;
         if (!known.isCurrent()) {
             Caller now = known.current();
-            now.require(Permission.READ, RangeQuery.prefix(prefix));
+            now.require(Permission.READ, RangeQuery.between(keys.start(), keys.end()));
             caller = now; // Only if it is allowed, so that each later call fails too.
         }
     }

@@ -222,7 +222,7 @@ final class WatchFeeder implements LogFollower.Listener, AutoCloseable {
     }
 
     private long admit(Watch watch, LogFeeds feeds) {
-        boolean isFirst = groups.of(watch.prefix()) == null;
+        boolean isFirst = groups.of(watch) == null;
         WatchGroups.Group group = groups.add(watch);
         if (isFirst) {
             follower.follow(group.keys(), watch.position());

@@ -1,5 +1,6 @@
 package dev.varve.service.watch;
 
+import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.Change;
 import dev.varve.storage.Event;
@@ -19,20 +20,22 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The watches that keep up, by their prefixes. Finding those of a key takes a search for each prefix of the key that is
- * watched, however many others there are.
+ * The watches that keep up, by their prefixes or keys. Finding those of a key takes a search for each prefix of the key
+ * that is watched, however many others there are.
  *
  * <p>Thread safety: watches are added and removed one at a time; any thread may search meanwhile.
  */
 final class WatchGroups {
 
-    private final ConcurrentNavigableMap<byte[], Group> groups = new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
+    private final ConcurrentNavigableMap<byte[], Group> ofPrefixes =
+            new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
+    private final Map<byte[], Group> ofKeys = new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
     private final AtomicInteger count = new AtomicInteger();
 
     /** The number of watches of each tenant. */
     private final Map<Tenant, Integer> tenants = new ConcurrentHashMap<>();
 
-    /** The watches of one prefix. */
+    /** The watches of one prefix, or of one key. */
     static final class Group {
 
         private final KeyRange keys;
@@ -54,19 +57,27 @@ final class WatchGroups {
         }
     }
 
-    /** Returns the group of a prefix, or null. */
+    /** Returns the group that has the keys of a watch, or null. */
     @Nullable
-    Group of(byte[] prefix) {
-        return groups.get(prefix);
+    Group of(Watch watch) {
+        return groupsLike(watch).get(Descriptor.start(watch.keys()));
+    }
+
+    private Map<byte[], Group> groupsLike(Watch watch) {
+        return watch.keys().isOneKey() ? ofKeys : ofPrefixes;
+    }
+
+    private Stream<Group> groups() {
+        return Stream.concat(ofPrefixes.values().stream(), ofKeys.values().stream());
     }
 
     /** Returns the keys of all groups. */
     Stream<KeyRange> keys() {
-        return groups.values().stream().map(Group::keys);
+        return groups().map(Group::keys);
     }
 
     Group add(Watch watch) {
-        Group group = groups.computeIfAbsent(watch.prefix(), prefix -> new Group(watch.keys()));
+        Group group = groupsLike(watch).computeIfAbsent(Descriptor.start(watch.keys()), _ -> new Group(watch.keys()));
         if (group.watches.add(watch)) {
             count.incrementAndGet();
             tenants.merge(watch.tenant(), 1, Integer::sum);
@@ -75,12 +86,12 @@ final class WatchGroups {
     }
 
     void remove(Watch watch) {
-        Group group = groups.get(watch.prefix());
+        Group group = of(watch);
         if (group != null && group.watches.remove(watch)) {
             count.decrementAndGet();
             tenants.computeIfPresent(watch.tenant(), (tenant, watches) -> watches == 1 ? null : watches - 1);
             if (group.watches.isEmpty()) {
-                groups.remove(watch.prefix());
+                groupsLike(watch).remove(Descriptor.start(watch.keys()));
             }
         }
     }
@@ -96,7 +107,7 @@ final class WatchGroups {
 
     List<Watch> all() {
         List<Watch> all = new ArrayList<>();
-        groups.values().forEach(group -> all.addAll(group.watches));
+        groups().forEach(group -> all.addAll(group.watches));
         return all;
     }
 
@@ -133,26 +144,28 @@ final class WatchGroups {
             case Change.Delete delete -> forEachOf(delete.key(), found);
             case Change.Expire expire -> forEachOf(expire.key(), found);
             case Change.DeleteRange deleted ->
-                groups.values().stream()
-                        .filter(group -> group.keys.overlaps(deleted.range()))
-                        .forEach(found);
+                groups().filter(group -> group.keys.overlaps(deleted.range())).forEach(found);
         }
     }
 
     /**
-     * Finds the groups whose prefix begins the key, the longest first. All prefixes of the key that are watched lie
-     * before it, and each begins whatever lies between it and the key.
+     * Finds the group of the key, and those whose prefix begins it, the longest first. All prefixes of the key that are
+     * watched lie before it, and each begins whatever lies between it and the key.
      */
     private void forEachOf(byte[] key, Consumer<Group> found) {
-        Map.Entry<byte[], Group> entry = groups.floorEntry(key);
+        Group own = ofKeys.get(key);
+        if (own != null) {
+            found.accept(own);
+        }
+        Map.Entry<byte[], Group> entry = ofPrefixes.floorEntry(key);
         while (entry != null) {
             byte[] prefix = entry.getKey();
             int common = Arrays.mismatch(key, prefix);
             if (common < 0 || common == prefix.length) {
                 found.accept(entry.getValue());
-                entry = groups.lowerEntry(prefix);
+                entry = ofPrefixes.lowerEntry(prefix);
             } else {
-                entry = groups.floorEntry(Arrays.copyOf(key, common));
+                entry = ofPrefixes.floorEntry(Arrays.copyOf(key, common));
             }
         }
     }

@@ -60,18 +60,18 @@ public final class Watches implements AutoCloseable {
     /**
      * Begins a watch. In a cluster, a leader must first confirm that this node has the newest writes.
      *
-     * @param prefix the keys to watch begin with it
+     * @param keys those with a prefix, or one key
      * @param after reports the writes behind this one; null for those to come
      * @param deadlineNanos until when it may wait for a leader, and for the logs to reach {@code after}
      */
-    public void open(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
+    public void open(Caller caller, KeyRange keys, @Nullable RevisionToken after, long deadlineNanos, Watcher watcher) {
         Executor suspended = watcher.suspend();
         RangeLogs.Start start = new RangeLogs.Start() {
             @Override
             public void found(long position, boolean isBehind) {
                 suspended.execute(() -> {
                     try {
-                        begin(caller, prefix, position, isBehind, watcher);
+                        begin(caller, keys, position, isBehind, watcher);
                     } catch (ServiceException e) {
                         watcher.refused(e);
                     }
@@ -84,18 +84,18 @@ public final class Watches implements AutoCloseable {
             }
         };
         try {
-            logs.ranges().start(caller, prefix, after, deadlineNanos, start);
+            logs.ranges().start(caller, keys, after, deadlineNanos, start);
         } catch (StoreException | ServiceException e) {
             start.refused(ServiceException.ofRead(e));
         }
     }
 
     /** @param readsFirst whether the watch must read to the end of the logs before it joins the others */
-    private void begin(Caller caller, byte[] prefix, long position, boolean readsFirst, Watcher watcher) {
+    private void begin(Caller caller, KeyRange keys, long position, boolean readsFirst, Watcher watcher) {
         Caller now = caller.current();
-        now.require(Permission.READ, RangeQuery.prefix(prefix));
+        now.require(Permission.READ, RangeQuery.between(keys.start(), keys.end()));
         open.incrementAndGet();
-        watcher.opened(new Watch(this, watcher, now, prefix, position, readsFirst));
+        watcher.opened(new Watch(this, watcher, now, keys, position, readsFirst));
     }
 
     /** Returns a reader of the logs for a watch that is behind. */

@@ -1,5 +1,5 @@
 /**
- * Watches: clients that follow the changes of the keys with a prefix.
+ * Watches: clients that follow the changes of one key, or of the keys with a prefix.
  *
  * <p>{@link dev.varve.service.watch.Watches} feeds all watches of a node. A {@code LogFollower} reads the log once for
  * all that keep up, and the {@code WatchFeeder} gives each write to those that it concerns. A {@link

@@ -21,6 +21,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.NodeLogs;
 import dev.varve.service.keys.KeyValueService;
 import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -142,12 +143,13 @@ class WatchesTest {
             try (Watches watches = new Watches(logs, new KeyValueService(served, logs.pool()))) {
                 RevisionToken after = new RevisionToken(store.incarnation(), start);
                 Client slow = new Client();
-                watches.open(caller, new byte[0], after, Long.MAX_VALUE, slow);
+                watches.open(caller, KeyRange.prefix(new byte[0]), after, Long.MAX_VALUE, slow);
                 assertThat(slow.watch.join().next()).isNotNull();
 
                 for (int prefix = 0; prefix < prefixes; prefix++) {
                     Client client = new Client();
-                    watches.open(caller, (prefix + "/").getBytes(US_ASCII), after, Long.MAX_VALUE, client);
+                    watches.open(
+                            caller, KeyRange.prefix((prefix + "/").getBytes(US_ASCII)), after, Long.MAX_VALUE, client);
                     Watch watch = client.watch.join();
                     for (int i = prefix; i < writes; i += prefixes) {
                         assertThat(watch.next())
@@ -172,7 +174,7 @@ class WatchesTest {
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             for (String prefix : List.of("early", "late")) {
                 Client client = new Client();
-                watches.open(caller, prefix.getBytes(US_ASCII), null, Long.MAX_VALUE, client);
+                watches.open(caller, KeyRange.prefix(prefix.getBytes(US_ASCII)), null, Long.MAX_VALUE, client);
                 client.keepUp();
                 client.tasks.take().run();
 
@@ -199,7 +201,7 @@ class WatchesTest {
                 long after = store.revision();
                 Client client = new Client();
                 RevisionToken token = new RevisionToken(store.incarnation(), after);
-                watches.open(caller, new byte[1], token, Long.MAX_VALUE, client);
+                watches.open(caller, KeyRange.prefix(new byte[1]), token, Long.MAX_VALUE, client);
                 Watch watch = client.watch.join();
                 assertThat(watch.position()).isEqualTo(after);
                 watch.close();
@@ -222,7 +224,7 @@ class WatchesTest {
             RevisionToken after = new RevisionToken(store.incarnation(), store.put(key, key));
             store.put(key, key);
             Client client = new Client();
-            watches.open(caller, key, after, Long.MAX_VALUE, client);
+            watches.open(caller, KeyRange.prefix(key), after, Long.MAX_VALUE, client);
             Watch watch = client.watch.join();
             assertThat(watch.next()).isNotNull();
 
@@ -254,8 +256,8 @@ class WatchesTest {
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             Client large = new Client();
             Client small = new Client();
-            watches.open(caller, new byte[] {1}, null, Long.MAX_VALUE, large);
-            watches.open(caller, new byte[] {2}, null, Long.MAX_VALUE, small);
+            watches.open(caller, KeyRange.prefix(new byte[] {1}), null, Long.MAX_VALUE, large);
+            watches.open(caller, KeyRange.prefix(new byte[] {2}), null, Long.MAX_VALUE, small);
             large.keepUp();
             small.keepUp();
 
@@ -310,7 +312,7 @@ class WatchesTest {
                 Keeping client = new Keeping();
                 clients.add(client);
                 Caller caller = access.caller(null, "127.0.0.1", true, Tenant.connection(tenant));
-                watches.open(caller, new byte[] {tenant}, null, Long.MAX_VALUE, client);
+                watches.open(caller, KeyRange.prefix(new byte[] {tenant}), null, Long.MAX_VALUE, client);
                 client.keepUp();
                 client.keepsUp = true;
             }

@@ -136,6 +136,16 @@ public final class ServeCommand implements Callable<Integer> {
     private @Nullable String allowedHosts;
 
     @Option(
+            names = "--allow-origin",
+            paramLabel = "URL",
+            split = " *, *",
+            splitSynopsisLabel = ",",
+            description = "Let web pages of this origin call the HTTP port, such as http://localhost:3000. Repeat the"
+                    + " option, or separate origins by commas. * admits every page that sends the secret of a user."
+                    + " Default: none.")
+    private @Nullable List<String> allowedOrigins;
+
+    @Option(
             names = "--node-id",
             paramLabel = "ID",
             defaultValue = "node1",
@@ -479,6 +489,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .http(http.host(), http.port())
                     .advertisedHttp(advertiseHttp == null ? null : advertiseHttp.toString())
                     .allowedHosts(allowedHosts == null ? List.of() : List.of(allowedHosts.split(" *, *", -1)))
+                    .allowedOrigins(allowedOrigins == null ? List.of() : allowedOrigins)
                     .resp(resp == null ? null : new ClusterSettings.Address(resp.host(), resp.port()))
                     .respOptions(redis.options())
                     .insight(insight.options())

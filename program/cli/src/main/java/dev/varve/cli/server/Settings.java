@@ -174,6 +174,9 @@ final class Settings {
         if (type == String.class) {
             return text;
         }
+        if (type == List.class) {
+            return List.of(text.split(option.splitRegex(), -1));
+        }
         if (type.isEnum()) {
             return constant(type.getEnumConstants(), text);
         }

@@ -3,10 +3,12 @@ package dev.varve.http.routes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.OpenApiPart;
 import dev.varve.server.AllRoutes;
 import dev.varve.service.Permission;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -16,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -135,6 +138,33 @@ class OpenApiTest {
         Map<String, Map<?, ?>> described = operations();
         described.values().removeIf(operation -> !List.of().equals(operation.get("security")));
         assertThat(described).containsOnlyKeys(open);
+    }
+
+    @Test
+    void thePartForKeysHasTheirRoutesAndAllThatTheseUse() throws IOException {
+        byte[] part;
+        try (InputStream file = Objects.requireNonNull(Endpoints.class.getResourceAsStream("openapi.json"))) {
+            part = OpenApiPart.of(file.readAllBytes(), "keys");
+        }
+        Object keys;
+        try (JsonParser parser = new JsonFactory().createParser(ObjectReadContext.empty(), part)) {
+            parser.nextToken();
+            keys = value(parser);
+        }
+
+        assertThat(((Map<?, ?>) at(keys, "paths")).keySet())
+                .map(Object::toString)
+                .containsExactly(
+                        "/v1/key", "/v1/increment", "/v1/items", "/v1/keys", "/v1/read", "/v1/batch", "/v1/watch");
+        assertThat(((Map<?, ?>) at(keys, "components", "schemas")).keySet())
+                .map(Object::toString)
+                .doesNotContain("Shard");
+        assertThat(Pattern.compile("#/(components/[^\"]*)")
+                        .matcher(new String(part, StandardCharsets.UTF_8))
+                        .results())
+                .map(reference -> reference.group(1).split("/"))
+                .isNotEmpty()
+                .allSatisfy(names -> assertThat(at(keys, names)).isEqualTo(at(description, names)));
     }
 
     @Test

@@ -63,9 +63,14 @@ class RouteRightsTest {
             entry("DELETE /v1/cluster/members", "?id=n2"));
 
     private static final Map<String, String> BODIES = Map.of(
-            "POST /v1/batch", "{\"do\":[{\"put\":{\"key\":\"k\",\"value\":\"1\"}}]}",
-            "POST /batchput", "{\"k\":\"1\"}",
-            "PUT /v1/users/{id}", "{\"rights\":[]}");
+            "POST /v1/batch",
+            "{\"do\":[{\"put\":{\"key\":\"k\",\"value\":\"1\"}}]}",
+            "POST /v1/read",
+            "{\"keys\":[\"k\"]}",
+            "POST /batchput",
+            "{\"k\":\"1\"}",
+            "PUT /v1/users/{id}",
+            "{\"rights\":[]}");
 
     private final HttpClient client = HttpClient.newHttpClient();
 
@@ -114,9 +119,12 @@ class RouteRightsTest {
                         HttpResponse<InputStream> answer =
                                 send(server, method, target, user.getValue(), BODIES.getOrDefault(line, ""));
                         answer.body().close();
-                        // The usage of all keys also needs the right to read them.
-                        Permission needed =
-                                endpoint.path().equals("/v1/admin/usage") ? Permission.BACKUP : endpoint.permission();
+                        // The usage of all keys also needs the right to read them, and this batch has a change.
+                        Permission needed = switch (endpoint.path()) {
+                            case "/v1/admin/usage" -> Permission.BACKUP;
+                            case "/v1/batch" -> Permission.WRITE;
+                            default -> endpoint.permission();
+                        };
                         int refusal = refusal(needed, user.getKey());
                         if (refusal == 0) {
                             assertThat(answer.statusCode())

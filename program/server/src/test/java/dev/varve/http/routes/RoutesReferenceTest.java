@@ -91,7 +91,7 @@ class RoutesReferenceTest {
                     .toList();
         }
         if (text(schema, "type").equals("array")) {
-            return List.of("array of " + type(map(schema, "items")));
+            return List.of(map(schema, "items").isEmpty() ? "array" : "array of " + type(map(schema, "items")));
         }
         if (text(schema, "type").isEmpty()) {
             return variants(schema).stream()

@@ -215,6 +215,7 @@ final class Requests {
     private static final String HTTP = """
             NOTHING GET /
             NOTHING GET /openapi.json
+            NOTHING GET /openapi/keys.json
             NOTHING GET /livez
             NOTHING GET /readyz
             LOGIN GET /v1/whoami
@@ -279,10 +280,16 @@ final class Requests {
             READ GET /v1/keys?prefix=$prefix&folders=true
             SOME_KEYS GET /v1/keys?readable_only=true&delimiter=/&sizes=true
             SOME_KEYS GET /v1/keys?readable_only=true&keys_only=true&limit=1000
+            READ GET /v1/keys?prefix=$prefix&revisions=true
+            READ POST /v1/read {"keys":[<"$key">]}
+            READ POST /v1/read {"keys":["$other"],"ranges":[<{"prefix":"$prefix","limit":10}>]}
             READ GET /v1/items?key=$key
             READ GET /v1/items?key=$key&reverse=true
             READ GET /v1/watch?prefix=$prefix
             READ GET /v1/watch?prefix=$prefix&types=true
+            READ GET /v1/watch?key=$key
+            READ POST /v1/batch {"if":[<{"key":"$key","exists":true}>]}
+            READ POST /v1/batch {"if":[<{"prefix":"$prefix","unchangedSince":"1-1"}>]}
             ALL_KEYS GET /v1/keys?keys_only=true&limit=1000
             ALL_KEYS GET /v1/keys?count_only=true
             WRITE POST /v1/increment?key=$key
@@ -294,6 +301,9 @@ final class Requests {
             WRITE POST /v1/batch {"do":[{"merge":{"key":"$other","type":"list","items":[<"$value">]}}]}
             WRITE POST /v1/batch {"do":[<{"delete":{"key":"$key"}}>]}
             WRITE POST /v1/batch {"do":[<{"deleteRange":{"prefix":"$key"}}>]}
+            WRITE POST /v1/batch {"do":[<{"expire":{"key":"$key","ttl":"1d"}}>]}
+            WRITE POST /v1/batch {"do":[<{"delete":{"key":"$key"}},{"put":{"key":"$key","value":"$value"}}>]}
+            WRITE PUT /v1/key?key=$key&ttl=keep $value
             WRITE POST /batchput {<"$key":"$value">}
             WRITE PUT /put?key=$key $value
             WRITE PUT /v1/key?key=$key&ttl=1d $value

@@ -130,10 +130,11 @@ public final class ShardLogs implements RemoteRanges {
     }
 
     @Override
-    public void start(Caller caller, byte[] prefix, @Nullable RevisionToken after, long deadlineNanos, Start start) {
+    public void start(Caller caller, KeyRange keys, @Nullable RevisionToken after, long deadlineNanos, Start start) {
         long position = node.revisionOf(after);
-        caller.current().require(Permission.READ, RangeQuery.prefix(prefix)); // Before any shard is raised.
-        new WatchStart(this, caller.tenant(), KeyRange.prefix(prefix), position, deadlineNanos, start).begin();
+        caller.current()
+                .require(Permission.READ, RangeQuery.between(keys.start(), keys.end())); // Before any shard is raised.
+        new WatchStart(this, caller.tenant(), keys, position, deadlineNanos, start).begin();
     }
 
     @Override

@@ -13,6 +13,7 @@ public final class ReadOperations {
     private static final byte GET = 1;
     private static final byte REVISION = 2;
     private static final byte ENCODED = 5;
+    private static final byte READ_REVISION = 6;
 
     private static final int HEAD_BYTES = 1 + 2 * Long.BYTES;
 
@@ -23,6 +24,7 @@ public final class ReadOperations {
         return switch (operation) {
             case Operation.Get get -> encode(GET, get.returnsValue() ? 1 : 0, 0, get.key());
             case Operation.Revision revision -> encode(REVISION, 0, 0, revision.key());
+            case Operation.ReadRevision revision -> encode(READ_REVISION, 0, 0, revision.key());
             case NumberedRead read -> encode(read.kind(), read.first(), read.second(), read.key());
             case EncodedOperation encoded -> encode(ENCODED, 0, 0, encoded.encode());
             default -> null;
@@ -58,6 +60,7 @@ public final class ReadOperations {
         return switch (kind) {
             case GET -> new Operation.Get(rest, first != 0);
             case REVISION -> new Operation.Revision(rest);
+            case READ_REVISION -> new Operation.ReadRevision(rest);
             default -> decoder.decodeRead(kind, first, second, rest);
         };
     }

@@ -2,6 +2,7 @@ package dev.varve.shardserver.reads;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.sequencer.RangeSet;
 import dev.varve.sequencer.users.ReadableRanges;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -20,6 +21,7 @@ import dev.varve.storage.StoredKeys;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.concurrent.CompletionException;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A page that its first shard fills needs no lock, unless a prepared row has one of its keys. Otherwise the range is
  * locked in two shards, then in four, and so on, until the page is full. A
- * first page raises all shards within its bounds, so a watch from its revision misses no write.
+ * first page raises all shards within its bounds, so a watch from its revision misses no write. Several queries
+ * take all their shards at once, and raise them too.
  */
 final class ShardedRange implements RangeSnapshots {
 
@@ -39,6 +42,9 @@ final class ShardedRange implements RangeSnapshots {
 
     private final ShardReads reads;
     private final Reading root;
+    private final List<RangeQuery> queries;
+
+    /** The first query, which usually is the only one. */
     private final RangeQuery query;
 
     /** Null until they are open. */
@@ -46,10 +52,11 @@ final class ShardedRange implements RangeSnapshots {
 
     private long openedRevision;
 
-    ShardedRange(ShardReads reads, Reading root, RangeQuery query) {
+    ShardedRange(ShardReads reads, Reading root, List<RangeQuery> queries) {
         this.reads = reads;
         this.root = root;
-        this.query = query;
+        this.queries = queries;
+        this.query = queries.getFirst();
     }
 
     @Override
@@ -108,18 +115,18 @@ final class ShardedRange implements RangeSnapshots {
     ShardSnapshots open() {
         Caller caller = root.caller;
         ReadTerms asked = root.terms;
-        boolean isFirstPage = query.keys().equals(query.asked());
-        int width = query.limit() > COUNTED_ENTRIES_MAX ? Integer.MAX_VALUE : 1;
+        boolean isFirstPage = queries.size() > 1 || query.keys().equals(query.asked());
+        int width = queries.size() > 1 || query.limit() > COUNTED_ENTRIES_MAX ? Integer.MAX_VALUE : 1;
         boolean metBusyShard = false;
         Retries retries = new Retries(reads, asked);
         while (true) {
             retries.requireTime();
             Caller checked = caller.current();
-            checked.require(Permission.READ, query);
-            List<List<KeyRange>> shards = cut(checked, query.keys());
+            queries.forEach(each -> checked.require(Permission.READ, each));
+            List<List<KeyRange>> shards = cut(checked, RangeQuery::keys);
             List<List<KeyRange>> taken = shards.subList(0, Math.min(width, shards.size()));
             List<List<KeyRange>> later = shards.subList(taken.size(), shards.size());
-            boolean spans = (isFirstPage ? shards : cut(checked, query.asked())).size() > 1;
+            boolean spans = (isFirstPage ? shards : cut(checked, RangeQuery::asked)).size() > 1;
             boolean raises = isFirstPage && spans;
             ReadTerms terms = reads.inShards(asked, spans);
             long floor = raises ? recentRevision() : 0;
@@ -157,10 +164,12 @@ final class ShardedRange implements RangeSnapshots {
         }
     }
 
-    /** Returns the ranges of each shard, as far as the query shows them. The shards are in the order of the page. */
-    private List<List<KeyRange>> cut(Caller caller, KeyRange range) {
-        List<List<KeyRange>> shards =
-                reads.cut(query.isReadableOnly() ? ReadableRanges.of(caller.user(), range) : List.of(range));
+    /** Returns the ranges of each shard, as far as the queries show them. The shards are in the order of the page. */
+    private List<List<KeyRange>> cut(Caller caller, Function<RangeQuery, KeyRange> keys) {
+        List<List<KeyRange>> shards = reads.cut(
+                query.isReadableOnly()
+                        ? ReadableRanges.of(caller.user(), keys.apply(query))
+                        : new RangeSet(queries.stream().map(keys).toList()).ranges());
         return query.order() == Order.ASCENDING ? shards : shards.reversed();
     }
 

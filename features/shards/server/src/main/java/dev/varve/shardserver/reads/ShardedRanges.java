@@ -109,22 +109,26 @@ public final class ShardedRanges implements RangeMap {
 
     @Override
     public void range(
-            Caller caller, RangeQuery query, ReadTerms terms, ReadRequest request, RangeEntries.Receiver receiver) {
+            Caller caller,
+            List<RangeQuery> queries,
+            ReadTerms terms,
+            ReadRequest request,
+            RangeEntries.Receiver receiver) {
         read(
                 caller,
                 terms,
                 request,
                 root -> reads.onTask(caller, request, () -> {
-                    ShardedRange range = new ShardedRange(reads, root, query);
+                    ShardedRange range = new ShardedRange(reads, root, queries);
                     long lag = range.open().lag();
                     return () -> receiver.accept(
-                            new RangeEntries(root, reads.root.collections, query, range), range.revision(), lag);
+                            new RangeEntries(root, reads.root.collections, queries, range), range.revision(), lag);
                 }));
     }
 
     @Override
-    public RangeSnapshots snapshots(Reading root, RangeQuery query) {
-        return new ShardedRange(reads, root, query);
+    public RangeSnapshots snapshots(Reading root, List<RangeQuery> queries) {
+        return new ShardedRange(reads, root, queries);
     }
 
     @Override
