@@ -11,12 +11,10 @@ import { freePort } from '../harness/node.js';
 async function application(atEnd) {
   const site = http.createServer((request, answer) => answer.setHeader('Content-Type', 'text/html').end('<p>app'));
   await once(site.listen(await freePort(), HOST), 'listening');
+  atEnd(() => site.close().closeAllConnections());
   const origin = `http://localhost:${site.address().port}`;
   const page = await openPage(origin);
-  atEnd(async () => {
-    await page.context().close();
-    site.close();
-  });
+  atEnd(() => page.context().close());
   return { origin, page };
 }
 
