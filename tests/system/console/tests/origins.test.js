@@ -12,7 +12,7 @@ async function application(atEnd) {
   const site = http.createServer((request, answer) => answer.setHeader('Content-Type', 'text/html').end('<p>app'));
   await once(site.listen(await freePort(), HOST), 'listening');
   atEnd(() => site.close().closeAllConnections());
-  const origin = `http://localhost:${site.address().port}`;
+  const origin = `http://${HOST}:${site.address().port}`;
   const page = await openPage(origin);
   atEnd(() => page.context().close());
   return { origin, page };
