@@ -25,7 +25,8 @@ export async function run(url: string, prefix: string): Promise<void> {
   expect((await varve.POST('/v1/batch', { body })).error, undefined);
   expect((await varve.POST('/v1/batch', { body })).error?.code, 'precondition-failed');
 
-  const watch = await varve.GET('/v1/watch', { params: { query: { prefix, after: read.revision } }, parseAs: 'stream' });
+  const query = { prefix, after: read.revision };
+  const watch = await varve.GET('/v1/watch', { params: { query }, parseAs: 'stream' });
   const line: components['schemas']['WatchLine'] = JSON.parse(await firstLine(watch.data));
   expect(line.changes, [{ delete: { key: b } }]);
 }
