@@ -2,6 +2,8 @@ package dev.varve.bench.engines;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +37,15 @@ interface Engine extends AutoCloseable {
 
     /** Returns the value of a key in a new array, or null. */
     byte @Nullable [] get(byte[] key) throws IOException;
+
+    /** Returns the values of some keys in their order, with null for a missing one. */
+    default List<byte @Nullable []> getAll(List<byte[]> keys) throws IOException {
+        List<byte @Nullable []> values = new ArrayList<>();
+        for (byte[] key : keys) {
+            values.add(get(key));
+        }
+        return values;
+    }
 
     /**
      * Visits at most {@code count} entries in ascending order, starting at the first key that is not less than

@@ -40,6 +40,7 @@ final class EngineTargets {
             faster(Workload.SCAN_100, 2, Contender.ROCKSDB),
             faster(Workload.SCAN_1K, 3, Contender.ROCKSDB_BLOB),
             fasterThanAll(Workload.LIMITED_READ, 1),
+            faster(Workload.LIMITED_READ_ALL, 2, Contender.ROCKSDB),
             faster(Workload.LIMITED_MISSING, 0.8, Contender.ROCKSDB),
             faster(Workload.LIMITED_SCAN, 0.8, Contender.ROCKSDB),
             faster(Workload.LIMITED_OVERWRITE, 2, Contender.ROCKSDB),

@@ -1,6 +1,7 @@
 package dev.varve.bench.engines;
 
 import java.io.IOException;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
@@ -105,6 +106,15 @@ final class RocksEngine implements Engine {
     public byte @Nullable [] get(byte[] key) throws IOException {
         try {
             return database.get(readOptions, key);
+        } catch (RocksDBException e) {
+            throw new IOException(e);
+        }
+    }
+
+    @Override
+    public List<byte @Nullable []> getAll(List<byte[]> keys) throws IOException {
+        try {
+            return database.multiGetAsList(readOptions, keys);
         } catch (RocksDBException e) {
             throw new IOException(e);
         }

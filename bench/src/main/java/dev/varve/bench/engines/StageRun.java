@@ -18,6 +18,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAccumulator;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /** Runs the workloads of one stage on one open store. Not thread-safe. */
 final class StageRun {
@@ -78,6 +80,7 @@ final class StageRun {
             case SORTED_FILL -> written(delay, () -> fill(threads, SORTED_BATCH_KEYS));
             case BATCH_FILL -> written(delay, () -> fill(threads, BATCH_KEYS));
             case READ -> read(threads, this::readOne);
+            case READ_ALL -> read(threads, this::readAll);
             case MISSING -> read(threads, this::readMissing);
             case SCAN -> read(threads, this::scanOne);
             case OVERWRITE -> written(delay, () -> overwrite(threads, OVERWRITE_FACTOR, writeSecondsMax));
@@ -230,12 +233,28 @@ final class StageRun {
 
     private int readOne(Load.Worker worker) throws IOException {
         long rank = keys.rank(worker.random().nextLong(keys.size()));
-        byte[] value = engine.get(records.key(rank));
+        check(rank, engine.get(records.key(rank)));
+        return 1;
+    }
+
+    private int readAll(Load.Worker worker) throws IOException {
+        long[] ranks = worker.random()
+                .longs(BATCH_KEYS, 0, keys.size())
+                .map(keys::rank)
+                .toArray();
+        List<byte @Nullable []> values =
+                engine.getAll(LongStream.of(ranks).mapToObj(records::key).toList());
+        for (int i = 0; i < ranks.length; i++) {
+            check(ranks[i], values.get(i));
+        }
+        return ranks.length;
+    }
+
+    private void check(long rank, byte @Nullable [] value) {
         if (value == null) {
             throw new WrongAnswerException("key " + rank + " is missing");
         }
         keys.check(rank, value);
-        return 1;
     }
 
     private int readMissing(Load.Worker worker) throws IOException {

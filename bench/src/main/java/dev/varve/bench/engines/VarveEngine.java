@@ -6,6 +6,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Varve with its default settings. Its memtables and block cache share the memory budget. */
@@ -51,6 +52,11 @@ final class VarveEngine implements Engine {
     @Override
     public byte @Nullable [] get(byte[] key) {
         return store.get(key);
+    }
+
+    @Override
+    public List<byte @Nullable []> getAll(List<byte[]> keys) {
+        return store.getAll(keys);
     }
 
     @Override

@@ -30,6 +30,7 @@ enum Workload {
     REOPEN(Stage.REOPEN, Action.REOPEN, "reopen after kill -9"),
     LIMITED_LOAD(Stage.LIMITED, Action.SORTED_FILL, "512 MiB: sorted load, 1 KiB"),
     LIMITED_READ(Stage.LIMITED, Action.READ, "512 MiB: read"),
+    LIMITED_READ_ALL(Stage.LIMITED, Action.READ_ALL, "512 MiB: read of 100 keys at once"),
     LIMITED_MISSING(Stage.LIMITED, Action.MISSING, "512 MiB: missing key"),
     LIMITED_SCAN(Stage.LIMITED, Action.SCAN, "512 MiB: scan of 100"),
     LIMITED_OVERWRITE(Stage.LIMITED, Action.OVERWRITE_STEADILY, "512 MiB: overwrite, 1 KiB, last third of 3x"),
@@ -47,6 +48,7 @@ enum Workload {
         /** Writes every key once, in random order, in batches. */
         BATCH_FILL,
         READ,
+        READ_ALL,
         MISSING,
         SCAN,
         /** Makes three times as many puts as there are keys. */

@@ -11,6 +11,7 @@ import java.util.OptionalLong;
 public final class BlockDevice {
 
     private static final int READS = 3;
+    private static final int SECTORS_READ = 5;
     private static final int SECTORS_WRITTEN = 9;
     private static final int SECTOR_BYTES = 512;
     private static final Path COUNTERS = Path.of("/proc/diskstats");
@@ -34,6 +35,11 @@ public final class BlockDevice {
     /** Returns the number of reads since the machine started. Empty if the directory is not on a block device. */
     public OptionalLong reads() throws IOException {
         return reads(Files.readAllLines(COUNTERS), major, minor);
+    }
+
+    /** Returns the bytes read since the machine started. Empty if the directory is not on a block device. */
+    public OptionalLong bytesRead() throws IOException {
+        return counter(Files.readAllLines(COUNTERS), major, minor, SECTORS_READ, SECTOR_BYTES);
     }
 
     static OptionalLong bytesWritten(List<String> lines, String major, String minor) {

@@ -241,6 +241,7 @@ final class ColdPart {
             table.row(title + ": requests/s", workload.id(), "%,.0f", 1, Series.PER_SECOND);
             table.latencies(title, workload.id());
             table.row(title + ": device reads for each", workload.id(), "%.2f", 1, ColdTurn.DEVICE_READS);
+            table.row(title + ": bytes from the device", workload.id(), "%,.0f", 1, ColdTurn.DEVICE_READ_BYTES);
             table.row(title + ": processor time, µs", workload.id(), "%.0f", 1, RedisLoad.CPU_MICROS);
             if (workload.isRead()) {
                 table.row(title + ": missed the hot keys, %", workload.id(), "%.1f", 1, CacheLookups.MISS_PERCENT);

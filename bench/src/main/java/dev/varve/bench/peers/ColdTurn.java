@@ -38,6 +38,7 @@ final class ColdTurn {
     static final RedisWorkload COLLECTING = workload("overwrites since garbage collection began", 64, 2);
     static final RedisWorkload FIRST_GETS = workload("GET, first run", 64, 1.2, "GET c:#");
     static final RedisWorkload GETS = workload("GET, second run", 64, 1.5, "GET c:#");
+    static final RedisWorkload WARM_GETS = workload("GET, warm server", 64, 1.6, "GET c:#");
 
     /** These keys lie between existing ones, so that no table can be ruled out by its range. */
     static final RedisWorkload ABSENT = workload("GET of absent keys", 64, 0, "GET c:#x");
@@ -45,10 +46,13 @@ final class ColdTurn {
     static final List<RedisWorkload> REQUESTS = List.of(
             FIRST_GETS,
             GETS,
+            new RedisWorkload("GET, 4 clients with 16 pipelined", 4, 16, 1, List.of("GET c:#"), 0, 2.5),
+            workload("MGET of 25, 1 client", 1, 3, "MGET" + " c:#".repeat(25)),
+            WARM_GETS,
             workload("GET, 1 client", 1, 0, "GET c:#"),
             ABSENT,
-            workload("SET NX of keys that exist", 64, 1.5, "SET c:# VALUE NX"),
-            workload("APPEND", 64, 1.4, "APPEND c:# 0123456789"));
+            workload("SET NX of keys that exist", 64, 2, "SET c:# VALUE NX"),
+            workload("APPEND", 64, 2, "APPEND c:# 0123456789"));
 
     static final String STEADY = "steady";
     static final String STORE = "store";
@@ -56,6 +60,7 @@ final class ColdTurn {
     static final String KEYS = "keys";
     static final String DEVICE_BYTES = "deviceBytesPerByte";
     static final String DEVICE_READS = "deviceReadsPerRequest";
+    static final String DEVICE_READ_BYTES = "deviceBytesPerRequest";
     static final String DISK_BYTES = "diskBytesPerByte";
     static final String DISK_BYTES_MAX = "largestDiskBytesPerByte";
     static final String MEMORY_BYTES_MAX = "largestAnonymousBytes";
@@ -81,8 +86,11 @@ final class ColdTurn {
     private static final double MERGES_SHARE = 0.03;
     private static final double REQUEST_SHARE = 0.015;
 
-    /** Each workload of requests has one request for so many keys, so that it finds few of them in memory. */
-    private static final int KEYS_PER_REQUEST = 40;
+    /** Each workload of requests takes this long. Its random keys find as many in memory as a steady load would. */
+    private static final double REQUEST_SECONDS = 6;
+
+    /** Each workload but the first two runs for so long before it is measured, since the JVM compiles its path. */
+    private static final double WARM_UP_SECONDS = 6;
 
     private static final long PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -333,16 +341,20 @@ final class ColdTurn {
 
     private void request(RedisWorkload workload) throws IOException {
         say(workload.title());
+        RedisLoad load = new RedisLoad(run.processes(), process, loaded, this::number, List.of());
+        double secondsMax = time(REQUEST_SHARE).toNanos() / 1e9;
+        if (server.isVarve() && !List.of(FIRST_GETS, GETS).contains(workload)) {
+            var _ = load.run(workload, Math.min(WARM_UP_SECONDS, secondsMax));
+        }
         OptionalLong before = device.reads();
-        Map<String, Double> figures = new RedisLoad(run.processes(), process, loaded, this::number, List.of())
-                .send(
-                        workload,
-                        Math.max(1, loaded / KEYS_PER_REQUEST),
-                        time(REQUEST_SHARE).toNanos() / 1e9);
+        long bytesBefore = device.bytesRead().orElse(0);
+        Map<String, Double> figures = load.run(workload, Math.min(REQUEST_SECONDS, secondsMax));
         round.add(workload.id(), column(), figures);
         if (before.isPresent()) {
             long reads = device.reads().orElseThrow() - before.getAsLong();
-            add(workload.id(), DEVICE_READS, reads / figures.getOrDefault(ClosedLoop.REQUESTS, Double.NaN));
+            double requests = figures.getOrDefault(ClosedLoop.REQUESTS, Double.NaN);
+            add(workload.id(), DEVICE_READS, reads / requests);
+            add(workload.id(), DEVICE_READ_BYTES, (device.bytesRead().orElseThrow() - bytesBefore) / requests);
         }
         memoryBytesMax = Math.max(memoryBytesMax, process.anonymousBytes());
     }
