@@ -230,14 +230,19 @@ public record Command(
 
     /** Returns the keys that this command names, some perhaps twice. Those of deleted ranges are not known. */
     public List<byte[]> keys() {
-        List<byte[]> keys = new ArrayList<>();
+        List<byte[]> keys = new ArrayList<>(conditions.size() + changes.size() + operations.size());
         conditions.forEach(condition -> keys.add(condition.key()));
         for (Mutation mutation : changes.mutations()) {
             if (mutation instanceof Mutation.OfKey change) {
                 keys.add(change.key());
             }
         }
-        operations.forEach(operation -> keys.addAll(operation.keys()));
+        for (int i = 0; i < operations.size(); i++) {
+            List<byte[]> named = operations.get(i).keys();
+            for (int j = 0; j < named.size(); j++) { // addAll would copy each list first.
+                keys.add(named.get(j));
+            }
+        }
         return keys;
     }
 

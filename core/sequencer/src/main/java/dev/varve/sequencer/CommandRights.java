@@ -21,6 +21,9 @@ public final class CommandRights {
 
     private static final int SHOWN_CHARACTERS_MAX = 200;
 
+    /** Only a right for all keys covers it. */
+    private static final byte[] EMPTY_PREFIX = {};
+
     private CommandRights() {}
 
     /**
@@ -31,6 +34,8 @@ public final class CommandRights {
     public static @Nullable StoreException refusal(@Nullable User user, Command command) {
         if (user == null) {
             return unauthenticated();
+        } else if (user.may(Right.Kind.WRITE, EMPTY_PREFIX)) { // The usual case needs no list of the keys.
+            return null;
         }
         Right.Kind ofCondition = command.onFailure() == Command.OnFailure.ABORT && !command.onlyChecks()
                 ? Right.Kind.WRITE
