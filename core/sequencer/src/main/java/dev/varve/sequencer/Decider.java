@@ -5,6 +5,7 @@ import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.io.DirectReads;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
@@ -167,7 +168,9 @@ final class Decider {
             sequencer.slowRuns.start(pending);
         } else {
             Run run = newRun(pending, false);
+            DirectReads.begin(pending.directReads);
             run.run();
+            DirectReads.end(pending.directReads);
             conclude(run);
         }
     }
@@ -241,21 +244,20 @@ final class Decider {
             case TURN -> waiting.awaitTurn(pending);
             case COMMIT -> waiting.awaitEnd(pending, prior.basis);
             case MEMORY -> waiting.awaitMemory(pending);
-            case DISK -> awaitDisk(pending);
-            case THREAD -> {
-                waiting.enqueue(pending);
-                sequencer.slowRuns.start(pending);
-            }
+            case DISK, THREAD -> awaitDisk(pending, wait);
         }
     }
 
-    private void awaitDisk(PendingCommand pending) {
+    private void awaitDisk(PendingCommand pending, Run.Wait wait) {
         waiting.enqueue(pending);
-        Executor loop = pending.loopForSecondRun();
-        if (loop == null) {
-            sequencer.slowRuns.start(pending);
-        } else {
+        Executor loop = pending.eventLoop();
+        DirectReads reads = pending.directReads;
+        if (loop != null && reads != null && reads.hasMisses()) {
+            outbox.add(() -> sequencer.repeatAfter(reads, loop, pending));
+        } else if (loop != null && wait == Run.Wait.DISK && pending.meritsSecondRun()) {
             outbox.add(() -> sequencer.repeatOn(loop, pending));
+        } else {
+            sequencer.slowRuns.start(pending);
         }
     }
 

@@ -5,6 +5,7 @@ import dev.varve.sequencer.collections.Head;
 import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.EarlyKeys;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.io.DirectReads;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +35,7 @@ final class EarlyLookups {
     }
 
     /** Returns the keys for the first run of a command, or null if there is nothing to look up. */
-    static @Nullable EarlyKeys make(Command command, StateReader state) {
+    static @Nullable EarlyKeys make(Command command, StateReader state, @Nullable DirectReads reads) {
         EarlyKeys keys = command.operations().isEmpty() && command.conditions().isEmpty() ? null : state.earlyKeys();
         if (keys == null) {
             return null;
@@ -42,10 +43,13 @@ final class EarlyLookups {
         if (command.operations().size() > 1) {
             state.keys().expect(command.keys());
         }
+        DirectReads.begin(reads);
         try {
             new EarlyLookups(keys).lookUp(command);
         } catch (StoreException e) {
             // The run meets the same failure if it needs the key.
+        } finally {
+            DirectReads.end(reads);
         }
         return keys;
     }

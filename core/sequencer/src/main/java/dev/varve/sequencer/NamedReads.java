@@ -6,8 +6,10 @@ import dev.varve.sequencer.operations.Operation;
 import dev.varve.storage.Miss;
 import dev.varve.storage.ReadBatch;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.io.DirectReads;
 import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -33,7 +35,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NamedReads implements Miss.Listener {
 
+    /** An event loop looks up at most so many keys and rows ahead. The read pool takes larger requests. */
+    private static final int AHEAD_MAX = 128;
+
     private final List<Operation> operations;
+    private final List<byte[]> named = new ArrayList<>();
+    private final BitSet withValue = new BitSet();
     private final ReadBatch keys;
 
     /** Null until a row misses. */
@@ -46,8 +53,6 @@ public final class NamedReads implements Miss.Listener {
     private @Nullable ReadBatch listedRows;
 
     public NamedReads(List<Condition> conditions, List<Operation> operations) {
-        List<byte[]> named = new ArrayList<>();
-        BitSet withValue = new BitSet();
         for (Condition condition : conditions) {
             withValue.set(named.size(), condition instanceof Condition.ValueIs);
             named.add(condition.key());
@@ -62,6 +67,59 @@ public final class NamedReads implements Miss.Listener {
         }
         this.operations = operations;
         this.keys = new ReadBatch(named, index -> withValue.get(index) ? Integer.MAX_VALUE : -1);
+    }
+
+    /**
+     * Looks up all these keys and rows in memory, so that the event loop reads their misses together. Returns whether
+     * the request should wait for that, rather than go to the read pool.
+     */
+    public boolean noteMisses(StoredKeys stored, DirectReads reads) {
+        if (named.size() > AHEAD_MAX || !reads.mayAwait()) {
+            return false;
+        }
+        DirectReads.begin(reads);
+        try {
+            return lookUpKeys(stored) && lookUpRows(stored, reads.waits() > 1) && reads.hasMisses();
+        } catch (StoreException _) {
+            return false; // The operation meets the same failure if it needs the key.
+        } finally {
+            DirectReads.end(reads);
+        }
+    }
+
+    /** Returns false if a wanted value is too long for a direct read. */
+    private boolean lookUpKeys(StoredKeys stored) {
+        for (int i = 0; i < named.size(); i++) {
+            Stored found = stored.key(named.get(i), withValue.get(i) ? DirectReads.PIECE_BYTES_MAX : -1, true);
+            if (withValue.get(i) && isTooLong(found)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** @param withListed whether to guess that an operation without named rows reads all long values of its head */
+    private boolean lookUpRows(StoredKeys stored, boolean withListed) {
+        int left = AHEAD_MAX;
+        for (Operation operation : operations) {
+            List<byte[]> suffixes = operation.suffixes(AHEAD_MAX + 1);
+            List<byte[]> own = suffixes.isEmpty() && !withListed ? List.of() : operation.keys();
+            Stored found = own.isEmpty() ? null : stored.key(own.getFirst(), -1, true);
+            Head head = found == null || found.isCold() ? null : Head.of(found);
+            if (head != null) {
+                Generation rows = new Generation(own.getFirst(), head.generation());
+                for (byte[] suffix : suffixes.isEmpty() ? head.outerSuffixes() : suffixes) {
+                    if (--left < 0 || isTooLong(stored.row(rows.rowKey(suffix), DirectReads.PIECE_BYTES_MAX, true))) {
+                        return false;
+                    }
+                }
+            }
+        }
+        return true;
+    }
+
+    private static boolean isTooLong(@Nullable Stored found) {
+        return found != null && !found.isCold() && found.length() > DirectReads.PIECE_BYTES_MAX;
     }
 
     @Override

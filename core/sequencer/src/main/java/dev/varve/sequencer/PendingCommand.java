@@ -12,6 +12,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
+import dev.varve.storage.io.DirectReads;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -145,6 +146,10 @@ public final class PendingCommand implements WriteCallback {
     /** What its thread has looked up for a run at its entry; null afterwards. */
     @Nullable
     StoredKeys earlyKeys;
+
+    /** Null unless the sender's event loop reads the device for the quick runs. */
+    @Nullable
+    DirectReads directReads;
 
     /**
      * True if the write ended on a thread that held the lock. That thread must not call the callback before it releases
@@ -445,11 +450,16 @@ public final class PendingCommand implements WriteCallback {
         return keys;
     }
 
-    /** Returns the event loop for a second quick run, or null. The pool reads several keys sooner, in parallel. */
+    /** Returns the event loop of the sender, or null. */
     @Nullable
-    Executor loopForSecondRun() {
+    Executor eventLoop() {
         WaitObserver observer = command.observer();
-        return observer != null && runs == 1 && queuedOn.size() == 1 ? observer.eventLoop() : null;
+        return observer == null ? null : observer.eventLoop();
+    }
+
+    /** Returns whether a second quick run may find the key. The pool reads several keys sooner, in parallel. */
+    boolean meritsSecondRun() {
+        return runs == 1 && queuedOn.size() == 1;
     }
 
     /** Remembers the keys that a stopped run has used. */

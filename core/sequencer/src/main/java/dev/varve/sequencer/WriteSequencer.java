@@ -6,6 +6,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.io.DirectReads;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
@@ -39,7 +40,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A quick run that misses its only key in memory has usually made the system start to read it. So the sender's event
  * loop makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the
- * command is spared two thread switches.
+ * command is spared two thread switches. In a store beyond memory, that loop first reads the misses from the device
+ * ({@link DirectReads}).
  *
  * <p>{@link PieceWriter} describes writes of any size, {@link RequestTable} requests with a name, {@link UserBarrier}
  * what happens when users change, {@link ValueMemory} how large values are bounded, {@link ExpiryTime} when keys have
@@ -161,7 +163,8 @@ public final class WriteSequencer {
                 pending = new PendingCommand(
                         this, state, command, note, durability, deadlineNanos, callback, isCrowded());
                 pending.encodeEarly(proposer);
-                pending.earlyKeys = EarlyLookups.make(command, state);
+                pending.directReads = pending.eventLoop() == null ? null : DirectReads.create();
+                pending.earlyKeys = EarlyLookups.make(command, state, pending.directReads);
             } catch (StoreException e) {
                 callback.accept(new Outcome.Failed(e));
                 return;
@@ -446,6 +449,20 @@ public final class WriteSequencer {
     }
 
     // ---- Second quick runs.
+
+    /** Repeats a command when its event loop has read its misses. */
+    void repeatAfter(DirectReads reads, Executor loop, PendingCommand pending) {
+        Command command = pending.command;
+        boolean waits = reads.waits() == 0 // Its early lookups have noted all that memory can tell.
+                ? reads.hasMisses()
+                : new NamedReads(command.conditions(), command.operations()).noteMisses(state.keys(), reads);
+        if (waits) {
+            reads.await(() -> repeatOn(loop, pending));
+        } else {
+            pending.directReads = null;
+            repeatOn(loop, pending);
+        }
+    }
 
     void repeatOn(Executor loop, PendingCommand pending) {
         try {

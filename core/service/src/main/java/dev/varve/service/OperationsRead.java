@@ -1,5 +1,6 @@
 package dev.varve.service;
 
+import dev.varve.sequencer.NamedReads;
 import dev.varve.sequencer.operations.Operation;
 import dev.varve.sequencer.operations.Result;
 import dev.varve.sequencer.sharing.ThreadShare;
@@ -7,6 +8,8 @@ import dev.varve.storage.MomentKeys;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.io.DirectReads;
+import dev.varve.storage.memory.Allocator;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -63,8 +66,23 @@ public final class OperationsRead extends StagedRead {
             if (moment != null && keys.size() > 1) {
                 moment.expect(keys);
             }
-            results = apply(ReadView.resident(reading, moment, this::fits), false);
+            ReadView view = ReadView.resident(reading, moment, this::fits);
+            try {
+                results = apply(view, false);
+            } catch (ReadStop stop) {
+                throw stop.need == ReadStop.Need.MEMORY ? forMemoryInCache(view) : stop;
+            }
         }
+    }
+
+    /** Only the read pool charges large arrays, so it builds the large replies. */
+    private ReadStop forMemoryInCache(ReadView stopped) {
+        long bytes = Math.max(valueBytes(keys(null), true), Math.max(stopped.bytes(), directBytes()));
+        if (bytes >= Allocator.LARGE_BYTES || lackedMemory) {
+            return new ReadStop(ReadStop.Need.THREAD);
+        }
+        lackedMemory = true;
+        return ReadStop.forMemory(memoryFor(Math.min(bytesToTry(reader, bytes, true), Allocator.LARGE_BYTES - 1)));
     }
 
     @Override
@@ -74,7 +92,7 @@ public final class OperationsRead extends StagedRead {
             keys.reportMisses(this);
         }
         if (!isMeasured) {
-            long bytes = valueBytes(keys);
+            long bytes = valueBytes(keys, false);
             isMeasured = true;
             requireMemory(memoryFor(bytes));
         }
@@ -92,7 +110,7 @@ public final class OperationsRead extends StagedRead {
         } catch (ReadStop stop) {
             throw stop.need != ReadStop.Need.MEMORY
                     ? stop
-                    : ReadStop.forMemory(memoryFor(Math.max(valueBytes(keys), bytesToTry(view))));
+                    : ReadStop.forMemory(memoryFor(Math.max(valueBytes(keys, false), bytesToTry(view))));
         } finally {
             memory = view.memory;
             if (memory != null) {
@@ -160,7 +178,17 @@ public final class OperationsRead extends StagedRead {
         }
     }
 
-    private boolean isOneKey() {
+    @Override
+    boolean notesMisses(DirectReads reads) {
+        if (isOneKey() && reads.waits() < 2) {
+            return reads.hasMisses();
+        }
+        return requireRights().stream().allMatch(reading.descriptor()::has)
+                && new NamedReads(List.of(), operations).noteMisses(keys(null), reads);
+    }
+
+    @Override
+    boolean isOneKey() {
         return operations.size() == 1 && operations.getFirst() instanceof Operation.OnKey;
     }
 
@@ -187,13 +215,14 @@ public final class OperationsRead extends StagedRead {
     }
 
     /** Finds out from the index how much memory the named values need. */
-    private long valueBytes(StoredKeys keys) {
+    private long valueBytes(StoredKeys keys, boolean resident) {
         long bytes = 0;
         for (Operation operation : operations) {
             reading.requireTime();
             for (byte[] key : operation.keysWithValue()) {
-                Stored found = keys.find(key, false);
-                bytes += ReadView.VALUE_BYTES + (found == null || found.isHead() ? 0 : found.length());
+                Stored found = keys.find(key, resident);
+                bytes +=
+                        ReadView.VALUE_BYTES + (found == null || found.isCold() || found.isHead() ? 0 : found.length());
             }
         }
         return bytes;

@@ -8,9 +8,9 @@ final class ReadStop extends Error {
     private static final long serialVersionUID = 1L;
 
     enum Need {
-        /** One entry that is not in memory. The miss has usually made the system start to read it. */
+        /** An entry that is not in memory. */
         DISK,
-        /** A thread of the read pool: for several entries that are not in memory, a scan, or much work. */
+        /** A thread of the read pool: for a scan, or much work. */
         THREAD,
         /** A snapshot, since a write has come between the reads, or an entry is damaged. */
         SNAPSHOT,

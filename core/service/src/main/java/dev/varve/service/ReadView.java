@@ -305,7 +305,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         if (spanning == null && !reading.mayShow(key)) {
             throw ReadStop.atKey(key);
         } else if (found != null && found.isCold()) {
-            throw new ReadStop(isFixed ? Need.THREAD : Need.DISK);
+            throw new ReadStop(Need.DISK);
         } else if (found != null) {
             requireTime(found.deadlineMicros());
         }
@@ -481,7 +481,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public void beforeDisk() {
-        needThread();
+        if (resident) {
+            throw new ReadStop(Need.DISK);
+        }
         diskSinceNanos = reading.nanos();
     }
 
@@ -541,7 +543,6 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     private void requireMemory() {
         if (!fits.test(bytes())) {
-            needThread(); // There the index tells how much all values need.
             throw new ReadStop(Need.MEMORY);
         }
         long partsBytes = heldBytes == 0 ? 0 : Math.max(valueBytes, heldBytes);

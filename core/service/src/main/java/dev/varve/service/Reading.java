@@ -13,6 +13,7 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.io.DirectReads;
 import dev.varve.storage.memory.Allocator;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -219,6 +220,13 @@ public class Reading implements ReadRequest {
         request.waitsFor(ReadRequest.Wait.DISK);
         request.suspend().execute(() -> guarded(this, step));
         return true;
+    }
+
+    /** Repeats a step when the event loop has read what the step has missed. */
+    void afterReads(DirectReads reads, Runnable step) {
+        request.waitsFor(ReadRequest.Wait.DISK);
+        Executor suspended = request.suspend();
+        reads.await(() -> suspended.execute(() -> guarded(this, step)));
     }
 
     /** Returns whether the read may begin again only to get a newer snapshot. It may do so once. */

@@ -8,6 +8,7 @@ import dev.varve.storage.Miss;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.io.DirectReads;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  *       expired, and gets damaged entries from another replica. At a miss it prefetches the next keys or rows
  *       ({@link NamedReads}).
  *   <li>The <b>wait stage</b> gets what an attempt has lacked, and then returns to one of the other two. It holds no
- *       snapshot and no thread.
+ *       snapshot and no thread. In a store beyond memory it also gets small values ({@link DirectReads}), so
+ *       that most reads never need the disk stage.
  * </ol>
  *
  * <p>One thread at a time.
@@ -37,6 +39,9 @@ public abstract sealed class StagedRead implements Miss.Listener permits ValueRe
 
     /** Null until the present attempt on disk has missed. */
     private @Nullable NamedReads named;
+
+    /** Null unless the event loop reads the device for this read. */
+    private @Nullable DirectReads direct;
 
     StagedRead(Reading reading) {
         this.reading = reading;
@@ -57,7 +62,7 @@ public abstract sealed class StagedRead implements Miss.Listener permits ValueRe
     public final void cacheStage() {
         reading.mark();
         try {
-            attemptInCache();
+            attemptOnLoop();
         } catch (ReadStop stop) {
             waitStage(stop, true);
             return;
@@ -66,6 +71,16 @@ public abstract sealed class StagedRead implements Miss.Listener permits ValueRe
             return;
         }
         answer();
+    }
+
+    private void attemptOnLoop() {
+        direct = direct == null ? DirectReads.create() : direct;
+        DirectReads.begin(direct);
+        try {
+            attemptInCache();
+        } finally {
+            DirectReads.end(direct);
+        }
     }
 
     final void diskStage() {
@@ -88,7 +103,9 @@ public abstract sealed class StagedRead implements Miss.Listener permits ValueRe
     private void waitStage(ReadStop stop, boolean wasInCache) {
         switch (stop.need) {
             case DISK -> {
-                if (!reading.triesAgain(this::cacheStage)) {
+                if (direct != null && notesMisses(direct)) {
+                    reading.afterReads(direct, this::cacheStage);
+                } else if (!isOneKey() || !reading.triesAgain(this::cacheStage)) {
                     diskStage();
                 }
             }
@@ -126,6 +143,16 @@ public abstract sealed class StagedRead implements Miss.Listener permits ValueRe
         return needsSnapshot || reading.hasTime();
     }
 
+    /** Returns whether the read names only one key. */
+    boolean isOneKey() {
+        return true;
+    }
+
+    /** Notes what else an attempt in the cache will miss. Returns whether the event loop should read all that. */
+    boolean notesMisses(DirectReads reads) {
+        return reads.hasMisses();
+    }
+
     void runInPool(ReadPool.Step step) {
         reading.waitsFor(ReadRequest.Wait.DISK);
         reading.pool.run(reading.caller.tenant(), reading, step);
@@ -158,6 +185,11 @@ public abstract sealed class StagedRead implements Miss.Listener permits ValueRe
     public final boolean missed(Miss miss) {
         named = named == null ? new NamedReads(List.of(), operations()) : named;
         return named.missed(miss);
+    }
+
+    /** Returns the size of the values that the event loop has read for this read. */
+    final long directBytes() {
+        return direct == null ? 0 : direct.bytes();
     }
 
     final boolean hasMemory(long bytes) {

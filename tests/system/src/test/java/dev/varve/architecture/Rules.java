@@ -83,8 +83,9 @@ final class Rules {
     private static final String VOCABULARY =
             "dev\\.varve\\.(sequencer\\.(events\\..*|failures\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|Condition.*|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange|memory\\..*))";
 
-    /** The ports for clients and the port for nodes have the same kind of event loop. */
-    private static final String EVENT_LOOP = "dev\\.varve\\.replication\\.transport\\.RestingIoHandler";
+    /** The parts of an event loop. Those for clients and for nodes are of the same kind. */
+    private static final String EVENT_LOOP =
+            "dev\\.varve\\.replication\\.transport\\.RestingIoHandler|dev\\.varve\\.storage\\.io\\.DeviceQueue";
 
     /** The classes that call the transport by callbacks. Most are on the path of each request. */
     private static final List<String> CALLBACKS = List.of(

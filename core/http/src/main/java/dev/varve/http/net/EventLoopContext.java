@@ -47,7 +47,7 @@ public final class EventLoopContext {
 
     private final NetworkContext network;
     private final EventLoop eventLoop;
-    private final RoundCounter rounds;
+    private final LoopRounds rounds;
     private final LoopMetrics metrics = new LoopMetrics();
     private final LoopTraffic traffic;
     private final Set<Connection> connections = new HashSet<>();
@@ -58,7 +58,7 @@ public final class EventLoopContext {
     private final AtomicReference<@Nullable PendingAnswer> completed = new AtomicReference<>();
     private volatile @Nullable Future<?> ticks;
 
-    EventLoopContext(NetworkContext network, EventLoop eventLoop, RoundCounter rounds) {
+    EventLoopContext(NetworkContext network, EventLoop eventLoop, LoopRounds rounds) {
         this.rounds = rounds;
         this.network = network;
         this.eventLoop = eventLoop;
@@ -67,8 +67,14 @@ public final class EventLoopContext {
 
     /** Starts the timer that checks the timeouts. */
     void start() {
+        eventLoop.execute(rounds.device()::attach);
         ticks = eventLoop.scheduleAtFixedRate(
                 this::tick, 0, TimeUnit.SECONDS.toNanos(1) / TICKS_PER_SECOND, TimeUnit.NANOSECONDS);
+    }
+
+    /** Called when the thread has ended. */
+    void stopped() {
+        rounds.device().close();
     }
 
     /** The state that the connections of all loops share. */
@@ -103,7 +109,7 @@ public final class EventLoopContext {
         return metrics;
     }
 
-    /** See {@link RoundCounter#round}. */
+    /** See {@link LoopRounds#round}. */
     long round() {
         return rounds.round();
     }

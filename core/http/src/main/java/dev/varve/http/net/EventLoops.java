@@ -2,6 +2,7 @@ package dev.varve.http.net;
 
 import dev.varve.http.metrics.LoopMetrics;
 import dev.varve.replication.transport.RestingIoHandler;
+import dev.varve.storage.io.DeviceQueue;
 import io.netty.channel.EventLoop;
 import io.netty.channel.IoHandler;
 import io.netty.channel.IoHandlerFactory;
@@ -26,6 +27,9 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class EventLoops {
 
+    /** The bytes that the loops have read from the device take at most this fraction of the heap: 1/64. */
+    private static final int DIRECT_HEAP_PARTS = 64;
+
     private final NetworkContext network;
     private final MultiThreadIoEventLoopGroup group;
     private final Map<EventExecutor, EventLoopContext> loops = new HashMap<>();
@@ -34,10 +38,10 @@ public final class EventLoops {
     private final DescriptorGuard descriptors;
 
     /** Netty's own factory lets loops be suspended, and so makes them read the clock three more times in each round. */
-    private record Handlers(Map<Executor, RoundCounter> counters) implements IoHandlerFactory {
+    private record Handlers(Map<Executor, LoopRounds> counters, long directBytes) implements IoHandlerFactory {
         @Override
         public IoHandler newHandler(ThreadAwareExecutor executor) {
-            RoundCounter rounds = new RoundCounter();
+            LoopRounds rounds = new LoopRounds(new DeviceQueue(directBytes));
             counters.put(executor, rounds);
             return new RestingIoHandler(executor, rounds);
         }
@@ -51,11 +55,12 @@ public final class EventLoops {
     /** Starts the threads. */
     public EventLoops(NetworkContext network, int count) {
         this.network = network;
-        Map<Executor, RoundCounter> counters = new HashMap<>();
+        Map<Executor, LoopRounds> counters = new HashMap<>();
+        long directBytes = Runtime.getRuntime().maxMemory() / DIRECT_HEAP_PARTS / count;
         group = new MultiThreadIoEventLoopGroup(
-                count, new DefaultThreadFactory("varve-http", true), new Handlers(counters));
+                count, new DefaultThreadFactory("varve-http", true), new Handlers(counters, directBytes));
         for (EventExecutor executor : group) {
-            RoundCounter rounds = Objects.requireNonNull(counters.get(executor));
+            LoopRounds rounds = Objects.requireNonNull(counters.get(executor));
             loops.put(executor, new EventLoopContext(network, (EventLoop) executor, rounds));
         }
         loops.values().forEach(EventLoopContext::start);
@@ -133,5 +138,6 @@ public final class EventLoops {
             loop.eventLoop().execute(loop::abort);
         }
         group.shutdownGracefully(0, 5, TimeUnit.SECONDS).syncUninterruptibly();
+        loops.values().forEach(EventLoopContext::stopped);
     }
 }

@@ -21,6 +21,10 @@ final class CallMemory {
 
     final MemorySegment state = Arena.ofAuto().allocate(LinuxFunctions.STATE_LAYOUT);
     final MemorySegment iovec = Arena.ofAuto().allocate(16, 8);
+
+    /** A {@code struct cachestat_range} of two longs, and a {@code struct cachestat} of five. */
+    final MemorySegment cachestat = Arena.ofAuto().allocate(56, 8);
+
     private final BufferPool large;
     private MemorySegment own = MemorySegment.NULL;
     private @Nullable ByteBuffer borrowed;

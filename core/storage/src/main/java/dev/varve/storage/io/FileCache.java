@@ -44,6 +44,11 @@ public final class FileCache {
         return OF_PROCESS;
     }
 
+    /** Returns how many files of this process may have a {@linkplain DirectFile second descriptor}. */
+    static int directFilesMax() {
+        return PROCESS_FILES_MAX == FILES_MAX ? FILES_MAX / 2 : PROCESS_FILES_MAX / 4;
+    }
+
     private static String limits() {
         try {
             return Files.readString(Path.of("/proc/self/limits"));

@@ -36,8 +36,10 @@ final class LinuxCalls {
     static final int O_EXCL = 0x80;
 
     private static final int O_CLOEXEC = 0x80000;
+    private static final int O_DIRECT_X86 = 0x4000;
+    private static final int O_DIRECT_ARM = 0x10000;
 
-    private static final int RWF_NOWAIT = 8;
+    static final int RWF_NOWAIT = 8;
     private static final int RWF_DONTCACHE = 0x80;
     private static final int SEEK_END = 2;
     private static final int SEEK_DATA = 3;
@@ -107,6 +109,9 @@ final class LinuxCalls {
     private final BufferPool largePieces = CallMemory.newPool();
     private final ObjectPool<CallMemory> spares = new ObjectPool<>(() -> new CallMemory(largePieces));
 
+    /** False once the system has refused cachestat(2), as Linux before 6.5 does. */
+    private volatile boolean hasCachestat = true;
+
     private LinuxCalls() {}
 
     /** An open file: its descriptor number, which another file may get after closing, and its path for messages. */
@@ -147,6 +152,12 @@ final class LinuxCalls {
                 return opened(s, file, number);
             });
         }
+    }
+
+    /** Opens a file once more, for reads with {@code O_DIRECT}. It may have lost its name. */
+    Descriptor openDirect(Descriptor file) throws IOException {
+        int direct = LinuxFunctions.isArm() ? O_DIRECT_ARM : O_DIRECT_X86;
+        return new Descriptor(open(Path.of("/proc/self/fd/" + file.number), O_RDONLY | direct).number, file.file);
     }
 
     private static MemorySegment nameOf(Path file, Arena arena) {
@@ -278,6 +289,24 @@ final class LinuxCalls {
             }
             return true;
         });
+    }
+
+    /** Returns false if the page cache surely lacks some of these bytes. Unlike a read, this loads none of them. */
+    boolean mayBeCached(Descriptor file, long position, int length) throws IOException {
+        return !hasCachestat
+                || call(s -> {
+                    s.cachestat.setAtIndex(ValueLayout.JAVA_LONG, 0, position);
+                    s.cachestat.setAtIndex(ValueLayout.JAVA_LONG, 1, length);
+                    long range = s.cachestat.address();
+                    if (LinuxFunctions.Syscall.CACHESTAT.call(s.state, file.number, range, range + 16, 0, 0) != 0) {
+                        hasCachestat = false;
+                        return true;
+                    }
+                    long pages = (position + length - 1) / LinuxFunctions.PAGE_BYTES
+                            - position / LinuxFunctions.PAGE_BYTES
+                            + 1;
+                    return s.cachestat.getAtIndex(ValueLayout.JAVA_LONG, 2) >= pages;
+                });
     }
 
     /** Makes one call. Linux before 6.14 and some file systems do not support {@link #RWF_DONTCACHE}. */

@@ -45,6 +45,7 @@ final class LinuxFile implements StoreFile {
     private final AtomicReference<@Nullable FileMapping> writeMapping = new AtomicReference<>();
 
     private final ReadMapping readMapping;
+    final DirectFile direct;
 
     /** Identifies this file among all that this process opened. */
     private final long id = OPENED.getAndIncrement();
@@ -60,6 +61,7 @@ final class LinuxFile implements StoreFile {
         this.calls = calls;
         this.descriptor = descriptor;
         this.readMapping = new ReadMapping(this, mappable);
+        this.direct = new DirectFile(calls, this, descriptor);
         this.fitting = fitting;
     }
 
@@ -84,6 +86,10 @@ final class LinuxFile implements StoreFile {
         return new LinuxFile(calls, descriptor, ReadMapping.MAPPABLE, FITTING);
     }
 
+    long id() {
+        return id;
+    }
+
     @Override
     public int read(ByteBuffer target, long position) throws IOException {
         boolean keep = !isScarce(target) || RecentReads.ofProcess().add(id, position);
@@ -105,9 +111,15 @@ final class LinuxFile implements StoreFile {
 
     @Override
     public boolean readResident(ByteBuffer target, long position) throws IOException {
-        boolean keep = !isScarce(target) || RecentReads.ofProcess().contains(id, position);
+        boolean isScarce = isScarce(target);
         begin();
         try {
+            DirectReads request = isScarce ? DirectReads.ofAttempt() : null;
+            if (request != null && direct.accepts(target.remaining())) {
+                readMapping.count(); // Otherwise the store would seem to fit in memory once its old files are gone.
+                return direct.read(request, target, position);
+            }
+            boolean keep = !isScarce || RecentReads.ofProcess().contains(id, position);
             boolean found = calls.readResident(descriptor, target, position, keep);
             if (found && !keep) { // A miss is not recorded, since the same request reads the page again.
                 RecentReads.ofProcess().add(id, position);
@@ -297,13 +309,26 @@ final class LinuxFile implements StoreFile {
     }
 
     private void begin() throws IOException {
-        if (uses.getAndUpdate(n -> n >= CLOSED ? n : n + 1) >= CLOSED) {
+        if (!tryBegin()) {
             throw new ClosedChannelException();
         }
     }
 
-    private void end() throws IOException {
+    /** Keeps the descriptors open until {@link #end}. Returns false if the file is closed. */
+    boolean tryBegin() {
+        return uses.getAndUpdate(n -> n >= CLOSED ? n : n + 1) < CLOSED;
+    }
+
+    void end() throws IOException {
         if (uses.decrementAndGet() == CLOSED) {
+            closeDescriptors();
+        }
+    }
+
+    private void closeDescriptors() throws IOException {
+        try {
+            direct.close();
+        } finally {
             calls.close(descriptor);
         }
     }
@@ -341,7 +366,7 @@ final class LinuxFile implements StoreFile {
         endLazyWrites();
         readMapping.unmap();
         if (uses.getAndUpdate(n -> n >= CLOSED ? n : n + CLOSED) == 0) {
-            calls.close(descriptor);
+            closeDescriptors();
         }
     }
 }

@@ -67,6 +67,9 @@ final class LinuxFunctions {
     /** Null in C libraries older than 2018. */
     private static final @Nullable MethodHandle STATX = found("statx") == 0 ? null : handle("statx");
 
+    /** The size of a page of memory, which is not 4 KiB on all machines. */
+    static final int PAGE_BYTES = pageBytes();
+
     /** Linked on first use, since few processes need them. */
     private static final class Sockets {
         private static final MethodHandle SOCKET = handle("socket");
@@ -84,7 +87,45 @@ final class LinuxFunctions {
         private static final @Nullable MethodHandle STATFS = found("statfs") == 0 ? null : handle("statfs");
     }
 
+    /** The system calls for which the C library has no function, with their numbers on x86-64 and AArch64. */
+    enum Syscall {
+        IO_SETUP(206, 0),
+        IO_DESTROY(207, 1),
+        IO_GETEVENTS(208, 4),
+        IO_SUBMIT(209, 2),
+        CACHESTAT(451, 451);
+
+        private static final MethodHandle SYSCALL = handle("syscall");
+
+        private final long number;
+
+        Syscall(int onX86, int onArm) {
+            number = isArm() ? onArm : onX86;
+        }
+
+        /** The caller keeps the memory alive whose addresses it passes. */
+        long call(MemorySegment state, long a, long b, long c, long d, long e) {
+            try {
+                return (long) SYSCALL.invokeExact(state, number, a, b, c, d, e);
+            } catch (Throwable failure) {
+                throw new IllegalStateException(failure); // The call itself throws nothing.
+            }
+        }
+    }
+
     private LinuxFunctions() {}
+
+    static boolean isArm() {
+        return System.getProperty("os.arch").equals("aarch64");
+    }
+
+    private static int pageBytes() {
+        try {
+            return (int) onFile(handle("getpagesize"), UNREAD_STATE, 0, 0, 0, 0);
+        } catch (Throwable e) {
+            throw new LinkageError("getpagesize", e);
+        }
+    }
 
     /** Links all functions, or fails. */
     static void link() {}

@@ -36,13 +36,21 @@ final class RecentReads {
 
     /** True if the page at this offset of a file was read recently. */
     boolean contains(long file, long position) {
-        long hash = hash(file, position);
+        long hash = hash(file, position >>> PAGE_BITS);
         return tags[slot(hash)] == tag(hash);
     }
 
     /** Like {@link #contains}, and records the page as read. */
     boolean add(long file, long position) {
-        long hash = hash(file, position);
+        return add(hash(file, position >>> PAGE_BITS));
+    }
+
+    /** Like {@link #add(long, long)}, for a piece that is read without the rest of its page. */
+    boolean addPiece(long file, long position) {
+        return add(hash(file, ~position));
+    }
+
+    private boolean add(long hash) {
         boolean there = tags[slot(hash)] == tag(hash);
         tags[slot(hash)] = tag(hash);
         return there;
@@ -57,8 +65,8 @@ final class RecentReads {
         return (byte) (hash >>> 56 | 1);
     }
 
-    private static long hash(long file, long position) {
-        long z = (file << 40 ^ position >>> PAGE_BITS) * 0x9E3779B97F4A7C15L;
+    private static long hash(long file, long place) {
+        long z = (file << 40 ^ place) * 0x9E3779B97F4A7C15L;
         return (z ^ z >>> 32) * 0xBF58476D1CE4E5B9L;
     }
 }

@@ -18,6 +18,7 @@ public interface StoreFile extends Closeable {
 
     /**
      * Like {@link #read}, but only if the operating system has all the bytes in memory. Never waits for the device.
+     * In an attempt of {@link DirectReads}, it also finds the bytes of these, and may note a miss there.
      *
      * @return false, with the contents of {@code target} unspecified and its position unchanged, if the bytes are not
      *     in memory or the system cannot tell

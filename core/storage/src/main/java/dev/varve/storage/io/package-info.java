@@ -12,6 +12,9 @@
  * <p>Tables and segments are {@link dev.varve.storage.io.CachedFile}s, so that a {@link dev.varve.storage.io.FileCache}
  * bounds their descriptors.
  *
+ * <p>An event loop reads files beyond memory through its {@link dev.varve.storage.io.DeviceQueue}, for the
+ * {@link dev.varve.storage.io.DirectReads} of its requests.
+ *
  * <p>A running store deletes its large files through {@link dev.varve.storage.io.DeletedFiles}, which frees their space
  * in steps.
  *
