@@ -4,6 +4,7 @@ import static dev.varve.bench.backup.LimitedCommands.REPOSITORY;
 
 import dev.varve.bench.harness.Permutation;
 import dev.varve.bench.harness.Records;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import java.io.IOException;
@@ -79,7 +80,8 @@ final class Copies {
     }
 
     private String movedBytes() {
-        return client.page("/metrics")
+        return ToolClient.of(client)
+                .page("/metrics")
                 .text()
                 .lines()
                 .filter(line -> line.startsWith("varve_moved_bytes_total"))

@@ -7,6 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.bench.harness.Report;
 import dev.varve.cli.Failure;
 import dev.varve.cli.bench.PutLoad;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
@@ -154,12 +155,13 @@ record Writers(VarveClient client, Server server, LimitedCommands commands, Back
     }
 
     private void takeHold() {
-        String answer = client.document("POST", HOLDS_PATH, null, null).text();
+        String answer =
+                ToolClient.of(client).document("POST", HOLDS_PATH, null, null).text();
         Matcher id = HOLD_ID.matcher(answer);
         if (!id.find()) {
             throw new Failure("The hold has no id: " + answer);
         }
-        client.change("DELETE", HOLDS_PATH + "/" + id.group(1));
+        ToolClient.of(client).change("DELETE", HOLDS_PATH + "/" + id.group(1));
     }
 
     /** Says how long the load takes, and then its rate. */
@@ -191,7 +193,8 @@ record Writers(VarveClient client, Server server, LimitedCommands commands, Back
         double now = System.currentTimeMillis() / 1e3;
         for (long begun = System.nanoTime(); System.nanoTime() - begun < ARCHIVE_WAIT.toNanos(); ) {
             run.check();
-            Matcher archived = ARCHIVED.matcher(client.page("/metrics").text());
+            Matcher archived =
+                    ARCHIVED.matcher(ToolClient.of(client).page("/metrics").text());
             if (archived.find() && Double.parseDouble(archived.group(1)) >= now) {
                 return;
             }

@@ -2,6 +2,7 @@ package dev.varve.bench.deletions;
 
 import dev.varve.cli.Failure;
 import dev.varve.cli.bench.PutLoad;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -93,8 +94,8 @@ final class Expiry {
         int first = 0;
         while (true) {
             long now = System.nanoTime();
-            VarveClient.Page page =
-                    client.page("/v1/keys?keys_only=true&limit=1&end=session0&start=" + PREFIX + KeyLoad.name(first));
+            ToolClient.Page page = ToolClient.of(client)
+                    .page("/v1/keys?keys_only=true&limit=1&end=session0&start=" + PREFIX + KeyLoad.name(first));
             if (page.status() != 200) {
                 throw new Failure("The keys cannot be listed: " + page.text());
             }

@@ -3,6 +3,7 @@ package dev.varve.bench.startup;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import dev.varve.cli.Failure;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -52,8 +53,9 @@ final class Logins {
 
     private static String addUser(String url) {
         try (VarveClient client = VarveClient.connect(url)) {
-            client.document("PUT", "/v1/users/bench", null, "{\"rights\":[{\"admin\":true}]}");
-            return SECRET.matcher(client.document("POST", "/v1/users/bench/secrets", null, null)
+            ToolClient.of(client).document("PUT", "/v1/users/bench", null, "{\"rights\":[{\"admin\":true}]}");
+            return SECRET.matcher(ToolClient.of(client)
+                            .document("POST", "/v1/users/bench/secrets", null, null)
                             .text())
                     .results()
                     .findFirst()

@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.URI;
-import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -58,6 +57,10 @@ public final class VarveClient implements AutoCloseable {
 
     static VarveClient connect(String urls, ClientOptions options, Waiter waiter) {
         return new VarveClient(new Transport(ServerUrls.parse(urls), options, waiter));
+    }
+
+    Transport transport() {
+        return transport;
     }
 
     /** Returns the addresses, in the given order. */
@@ -309,14 +312,6 @@ public final class VarveClient implements AutoCloseable {
     }
 
     /**
-     * Like {@link #entries}, but on the data that the server itself has. This also works while no majority of a cluster
-     * can be reached, but the newest writes may be missing.
-     */
-    public RangeReader staleEntries(RangeQuery range) {
-        return entries(range, "stale");
-    }
-
-    /**
      * Like {@link #entries}, for {@link RangeReader#nextListed}: a string of more than 64 MiB has its size in place of
      * its value, like a collection. This range also has the collections of a server of 0.6.0.
      */
@@ -334,38 +329,14 @@ public final class VarveClient implements AutoCloseable {
         return entriesWith(QueryParameters.ITEMS, range, null);
     }
 
-    /** Like {@link #entriesWithTypes}, but on the data that the server itself has, as for {@link #staleEntries}. */
-    public RangeReader staleEntriesWithTypes(RangeQuery range) {
-        return entriesWith(QueryParameters.TYPES, range, "stale");
-    }
-
-    /** Like {@link #entriesWithItems}, but on the data that the server itself has, as for {@link #staleEntries}. */
-    public RangeReader staleEntriesWithItems(RangeQuery range) {
-        return entriesWith(QueryParameters.ITEMS, range, "stale");
-    }
-
-    /**
-     * Like {@link #entriesWithTypes}, but it leaves out the keys that the user may not read, where that method is
-     * refused.
-     */
-    public RangeReader readableEntriesWithTypes(RangeQuery range) {
-        return range(
-                target(QueryParameters.TYPES, range).with(QueryParameters.READABLE_ONLY, "true"), range.keysOnly());
-    }
-
-    /** Like {@link #entriesWithItems}, with only the keys that {@link #readableEntriesWithTypes} has. */
-    public RangeReader readableEntriesWithItems(RangeQuery range) {
-        return range(target(QueryParameters.ITEMS, range).with(QueryParameters.READABLE_ONLY, "true"), false);
-    }
-
-    private static RequestTarget target(String parameter, RangeQuery range) {
+    static RequestTarget target(String parameter, RangeQuery range) {
         if (range.keysOnly() && parameter.equals(QueryParameters.ITEMS)) {
             throw new IllegalArgumentException("a range with only keys has no items");
         }
         return range.keysTarget().with(parameter, "true");
     }
 
-    private RangeReader entriesWith(String parameter, RangeQuery range, @Nullable String consistency) {
+    RangeReader entriesWith(String parameter, RangeQuery range, @Nullable String consistency) {
         RequestTarget target = target(parameter, range).with(QueryParameters.CONSISTENCY, consistency);
         String accept = parameter.equals(QueryParameters.ITEMS) ? KeysJson.TTL_FROM_START : null;
         return range(Call.get(target.text()).with("Accept", accept), range.keysOnly());
@@ -381,7 +352,7 @@ public final class VarveClient implements AutoCloseable {
         }
     }
 
-    private RangeReader entries(RangeQuery range, @Nullable String consistency) {
+    RangeReader entries(RangeQuery range, @Nullable String consistency) {
         return range(range.keysTarget().with(QueryParameters.CONSISTENCY, consistency), range.keysOnly());
     }
 
@@ -406,7 +377,7 @@ public final class VarveClient implements AutoCloseable {
         return Long.parseLong(count.group(1));
     }
 
-    private RangeReader range(RequestTarget target, boolean keysOnly) {
+    RangeReader range(RequestTarget target, boolean keysOnly) {
         return range(Call.get(target.text()), keysOnly);
     }
 
@@ -447,79 +418,6 @@ public final class VarveClient implements AutoCloseable {
     /** Reads all strings with a prefix into memory, and keeps them up to date. Close the copy. */
     public PrefixCopy copy(byte[] prefix) {
         return new PrefixCopy(this, transport, prefix).start();
-    }
-
-    // ---- Other routes ----
-
-    /**
-     * Opens a response that consists of lines, such as that of {@code /v1/watch}, which has no end. Close the reader.
-     *
-     * @param path the path and query
-     */
-    public LineReader lines(String path) {
-        return new LineReader(download(path));
-    }
-
-    /**
-     * Reads the body of a {@code GET} as it arrives, such as a file of a backup. The stream fails if the response ends
-     * early, or pauses for longer than the request timeout. Close it, or its connection stays busy.
-     *
-     * @param path the path and query
-     */
-    public InputStream download(String path) {
-        return transport.send(Call.get(path), BodyHandlers.ofInputStream()).body();
-    }
-
-    /**
-     * A text page for people and monitoring, such as {@code /readyz} or {@code /metrics}.
-     *
-     * @param status the HTTP status, successful or not
-     * @param text the body
-     */
-    public record Page(int status, String text) {}
-
-    /** Fetches a page from the first server that answers. */
-    public Page page(String path) {
-        HttpResponse<byte[]> response = transport.page(Call.get(path));
-        return new Page(response.statusCode(), new String(response.body(), StandardCharsets.UTF_8));
-    }
-
-    /**
-     * Changes the cluster, for example with {@code DELETE /v1/cluster/members?id=n3}.
-     *
-     * @param target the path and query
-     */
-    public void change(String method, String target) {
-        transport.send(Call.change(method, target, null), BodyHandlers.ofByteArray());
-    }
-
-    /** The {@code tag} of a document that does not exist yet. */
-    public static final String ABSENT = "*";
-
-    /**
-     * A JSON document, such as a user.
-     *
-     * @param text the document; empty after its deletion
-     * @param tag identifies this state of the document, or null
-     */
-    public record Document(String text, @Nullable String tag) {}
-
-    /**
-     * Fetches or changes a JSON document, for example with {@code PUT /v1/users/ann}.
-     *
-     * @param target the path and query
-     * @param tag refuses the change (412) if the document has another state, or exists although the tag is
-     *     {@link #ABSENT}; null for no condition
-     * @param json the new document, or null for none
-     */
-    public Document document(String method, String target, @Nullable String tag, @Nullable String json) {
-        Call call = method.equals("GET")
-                ? Call.get(target)
-                : Call.change(method, target, json == null ? null : json.getBytes(StandardCharsets.UTF_8));
-        Transport.Answer<String> answer = transport.send(
-                call.with(ABSENT.equals(tag) ? "If-None-Match" : "If-Match", tag),
-                BodyHandlers.ofString(StandardCharsets.UTF_8));
-        return new Document(answer.body(), answer.header("ETag"));
     }
 
     /** Sends a write and returns its revision. */

@@ -46,8 +46,9 @@ class FailoverTest {
                 Named.of("read", client -> client.get(KEY)),
                 Named.of("write", client -> client.increment(KEY, 1)),
                 Named.of("watch", client -> client.watch(KEY, "7-1").close()),
-                Named.of("page", client -> client.page("/metrics")),
-                Named.of("change without a name", client -> client.change("DELETE", "/v1/users/ann")));
+                Named.of("page", client -> ToolClient.of(client).page("/metrics")),
+                Named.of(
+                        "change without a name", client -> ToolClient.of(client).change("DELETE", "/v1/users/ann")));
     }
 
     /** Takes connections and reads nothing, as a paused process does. */

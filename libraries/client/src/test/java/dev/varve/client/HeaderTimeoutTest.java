@@ -41,7 +41,7 @@ class HeaderTimeoutTest {
                 VarveClient client = waiter.connect(server.url() + "," + server.url())) {
             client.get(KEY);
             client.put(KEY, KEY);
-            client.change("POST", "/v1/cluster/leader"); // Begins with a probe.
+            ToolClient.of(client).change("POST", "/v1/cluster/leader"); // Begins with a probe.
         }
         assertThat(sent)
                 .hasSizeGreaterThanOrEqualTo(4)
@@ -53,7 +53,7 @@ class HeaderTimeoutTest {
         PatientWaiter waiter = new PatientWaiter();
         try (ScriptedServer server = ScriptedServer.stalling("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na", "", "");
                 VarveClient client = waiter.connect(server.url(), QUICK);
-                InputStream body = client.download("/long")) {
+                InputStream body = ToolClient.of(client).download("/long")) {
             waiter.silent(server.url());
             assertThatThrownBy(() -> client.get(KEY))
                     .isInstanceOf(InterruptedAnswerException.class)

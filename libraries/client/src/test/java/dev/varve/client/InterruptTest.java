@@ -58,8 +58,8 @@ class InterruptTest {
                     () -> client.list(RangeQuery.prefix(KEY)),
                     () -> client.watch(KEY, null),
                     () -> client.copy(KEY),
-                    () -> client.page("/metrics"),
-                    () -> client.change("POST", "/v1/cluster/leader"));
+                    () -> ToolClient.of(client).page("/metrics"),
+                    () -> ToolClient.of(client).change("POST", "/v1/cluster/leader"));
             calls.forEach(call -> assertInterrupted(CallInterruptedException.class, afterInterrupt(call)));
             assertThat(server.requests()).isEmpty();
         }
@@ -111,7 +111,7 @@ class InterruptTest {
     void theReadersOfLongAnswersSaySoToo() throws IOException {
         try (ScriptedServer server = ScriptedServer.stalling(UNFINISHED, UNFINISHED, UNFINISHED, UNFINISHED);
                 VarveClient client = waiter.connect(server.url());
-                LineReader lines = client.lines("/v1/watch");
+                LineReader lines = ToolClient.of(client).lines("/v1/watch");
                 Watch watch = client.watch(KEY, "7-1");
                 ValueStream value = client.open(KEY)) {
             assertInterrupted(CallInterruptedException.class, afterInterrupt(lines::next));
@@ -127,7 +127,7 @@ class InterruptTest {
                 VarveClient client = waiter.connect(server.url());
                 RangeReader range = client.range(RangeQuery.prefix(KEY))) {
             assertInterrupted(CallInterruptedException.class, afterInterrupt(range::next));
-            var empty = client.download("/range");
+            var empty = ToolClient.of(client).download("/range");
             assertInterrupted(CallInterruptedException.class, afterInterrupt(() -> new RangeReader(empty, "").next()));
         }
     }

@@ -195,7 +195,7 @@ class VarveClientTest {
     void aChangeOfTheClusterHasNoNameAndIsNotSentAgain() throws IOException {
         try (ScriptedServer server = new ScriptedServer(GATEWAY);
                 VarveClient client = client(server.url())) {
-            assertThatThrownBy(() -> client.change("DELETE", "/v1/cluster/members?id=n3"))
+            assertThatThrownBy(() -> ToolClient.of(client).change("DELETE", "/v1/cluster/members?id=n3"))
                     .isInstanceOf(OutcomeUnknownException.class)
                     .hasMessageContaining("upstream")
                     .hasMessageContaining("gateway");

@@ -231,7 +231,7 @@ class WatchTest {
                     future::get,
                     () -> client.get(PREFIX),
                     () -> client.put(PREFIX, PREFIX),
-                    () -> client.page("/readyz"),
+                    () -> ToolClient.of(client).page("/readyz"),
                     () -> client.watch(PREFIX, null))) {
                 assertThatThrownBy(call).hasMessageEndingWith("The client is closed.");
             }

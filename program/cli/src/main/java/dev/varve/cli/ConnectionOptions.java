@@ -1,6 +1,7 @@
 package dev.varve.cli;
 
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -249,7 +250,7 @@ public final class ConnectionOptions {
      * @throws Failure if the server answers with another status than 200
      */
     public static String page(VarveClient client, String path) {
-        VarveClient.Page page = client.page(path);
+        ToolClient.Page page = ToolClient.of(client).page(path);
         if (page.status() != OK) {
             throw new Failure("The server answered " + path + " with status " + page.status() + ": "
                     + ErrorMessage.ofPage(page.text()));

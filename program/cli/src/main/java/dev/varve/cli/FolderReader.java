@@ -3,6 +3,7 @@ package dev.varve.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.EntryJson;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
@@ -39,7 +40,8 @@ public final class FolderReader implements AutoCloseable {
 
     /** Sends the request. */
     public FolderReader(VarveClient client, RequestTarget target) {
-        parser = EntryJson.FACTORY.createParser(ObjectReadContext.empty(), client.download(target.text()));
+        parser = EntryJson.FACTORY.createParser(
+                ObjectReadContext.empty(), ToolClient.of(client).download(target.text()));
     }
 
     /** Returns the next child, or null after the last one. Do not call it again then. */

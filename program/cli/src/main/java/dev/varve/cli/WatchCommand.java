@@ -10,6 +10,7 @@ import dev.varve.client.OverloadedException;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -194,9 +195,10 @@ final class WatchCommand implements Callable<Integer> {
     }
 
     private static LineReader open(VarveClient client, RequestTarget watch) {
-        return client.lines(watch.with(QueryParameters.TYPES, "true")
-                .with(QueryParameters.LARGE, "auto")
-                .text());
+        return ToolClient.of(client)
+                .lines(watch.with(QueryParameters.TYPES, "true")
+                        .with(QueryParameters.LARGE, "auto")
+                        .text());
     }
 
     /** Prints all entries, in place of whatever the reader has, and returns their revision. */

@@ -13,6 +13,7 @@ import dev.varve.client.ClientOptions;
 import dev.varve.client.ConditionFailedException;
 import dev.varve.client.PositionLostException;
 import dev.varve.client.PutOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -245,7 +246,7 @@ class BackupPageTest {
 
     private static boolean isReady(VarveClient client) {
         try {
-            return client.page("/readyz").status() == 200;
+            return ToolClient.of(client).page("/readyz").status() == 200;
         } catch (UnreachableException notListeningYet) {
             return false;
         }

@@ -11,6 +11,7 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.restore.Restore;
 import dev.varve.client.PutOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.BackupHold;
@@ -84,7 +85,8 @@ class BackupServersTest {
         try (VarveClient client = server.client()) {
             server.await("the archive has all writes", Duration.ofMillis(50), () -> {
                 assertThat(Objects.requireNonNull(run).isAlive()).isTrue();
-                Instant archived = BackupProgress.parse(client.document("GET", Routes.BACKUP_STATUS, null, null)
+                Instant archived = BackupProgress.parse(ToolClient.of(client)
+                                .document("GET", Routes.BACKUP_STATUS, null, null)
                                 .text())
                         .archive();
                 return archived != null && archived.isAfter(now);
@@ -155,8 +157,9 @@ class BackupServersTest {
     }
 
     private static BackupHold hold(VarveClient client, String query) {
-        return BackupHold.parse(
-                client.document("POST", Routes.BACKUP_HOLDS + query, null, null).text());
+        return BackupHold.parse(ToolClient.of(client)
+                .document("POST", Routes.BACKUP_HOLDS + query, null, null)
+                .text());
     }
 
     @Test

@@ -1,5 +1,6 @@
 package dev.varve.systemtests;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.storage.format.FileHeader;
@@ -101,11 +102,11 @@ public final class BitRot {
     /** True if the node has read all its files, and knows of no damage. */
     private static boolean scrubbed(ServerProcess node) {
         try (VarveClient client = node.client()) {
-            client.change("POST", "/v1/admin/scrub");
-            String page = client.page("/v1/admin/damage").text();
+            ToolClient.of(client).change("POST", "/v1/admin/scrub");
+            String page = ToolClient.of(client).page("/v1/admin/damage").text();
             while (page.contains("\"running\":true")) {
                 LockSupport.parkNanos(POLL_NANOS);
-                page = client.page("/v1/admin/damage").text();
+                page = ToolClient.of(client).page("/v1/admin/damage").text();
             }
             return page.contains("\"damages\":[]");
         } catch (VarveException away) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.OverloadedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import java.nio.file.Files;
@@ -119,7 +120,7 @@ class CatchUpTest {
                 .await("it has fetched a checkpoint", PAUSE, () -> fetched(cluster, node) > KEYS / 2L * VALUE_BYTES);
         cluster.node(node).await("it is ready", PAUSE, () -> {
             try (VarveClient client = cluster.node(node).client()) {
-                return client.page("/readyz").status() == 200;
+                return ToolClient.of(client).page("/readyz").status() == 200;
             } catch (UnreachableException e) {
                 return false;
             }
@@ -128,7 +129,8 @@ class CatchUpTest {
 
     private static long fetched(ClusterProcesses cluster, String node) {
         try (VarveClient client = cluster.node(node).client()) {
-            Matcher bytes = FETCHED.matcher(client.page("/metrics").text());
+            Matcher bytes =
+                    FETCHED.matcher(ToolClient.of(client).page("/metrics").text());
             return bytes.find() ? (long) Double.parseDouble(bytes.group(1)) : 0;
         } catch (UnreachableException e) {
             return 0;

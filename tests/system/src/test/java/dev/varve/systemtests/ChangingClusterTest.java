@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
@@ -119,7 +120,7 @@ class ChangingClusterTest {
     private void live(VarveClient client, Acknowledgements writers) throws Exception {
         for (String name : List.of("b", "c", "d", "e")) {
             step(name + " is added", writers, () -> {
-                client.change("POST", "/v1/cluster/members?id=" + name);
+                ToolClient.of(client).change("POST", "/v1/cluster/members?id=" + name);
                 start(name);
             });
         }
@@ -182,7 +183,7 @@ class ChangingClusterTest {
         }
         for (String name : full) {
             try (VarveClient asked = node(name).client()) {
-                VarveClient.Page page = asked.page("/readyz");
+                ToolClient.Page page = ToolClient.of(asked).page("/readyz");
                 assertThat(page.status()).as(page.text()).isEqualTo(503);
                 assertThat(page.text()).contains("full");
             }
@@ -228,11 +229,11 @@ class ChangingClusterTest {
     }
 
     private static void lead(VarveClient client, String name) {
-        client.change("POST", "/v1/cluster/transfer-leadership?to=" + name);
+        ToolClient.of(client).change("POST", "/v1/cluster/transfer-leadership?to=" + name);
     }
 
     private void remove(VarveClient client, String name) throws InterruptedException {
-        client.change("DELETE", "/v1/cluster/members?id=" + name);
+        ToolClient.of(client).change("DELETE", "/v1/cluster/members?id=" + name);
         members.remove(name);
         assertThat(node(name).stop()).isZero();
     }

@@ -8,6 +8,7 @@ import dev.varve.client.ClientOptions;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.OverloadedException;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -115,7 +116,7 @@ class ClosingClusterTest {
         until("there is a leader", () -> {
             try (VarveClient client = client(admin, "n1", "n2", "n3")) {
                 Matcher found = Pattern.compile("\"leader\":\"(n[0-9])\"")
-                        .matcher(client.page("/v1/cluster").text());
+                        .matcher(ToolClient.of(client).page("/v1/cluster").text());
                 leader[0] = found.find() ? found.group(1) : "";
                 return !leader[0].isEmpty();
             } catch (VarveException e) {
@@ -138,7 +139,9 @@ class ClosingClusterTest {
         String[] answer = new String[1];
         until(target, () -> {
             try (VarveClient client = client(admin, "n1", "n2", "n3")) {
-                answer[0] = client.document(method, target, null, body).text();
+                answer[0] = ToolClient.of(client)
+                        .document(method, target, null, body)
+                        .text();
                 return true;
             } catch (OutcomeUnknownException | OverloadedException | UnreachableException e) {
                 return false;
@@ -175,7 +178,7 @@ class ClosingClusterTest {
             try (VarveClient client = client(admin, name)) {
                 until(name + " is ready", () -> {
                     try {
-                        return client.page("/readyz").status() == 200;
+                        return ToolClient.of(client).page("/readyz").status() == 200;
                     } catch (VarveException e) {
                         return false;
                     }
@@ -246,7 +249,7 @@ class ClosingClusterTest {
 
     private static int status(VarveClient client) {
         try {
-            return client.page("/read?key=w00/0").status();
+            return ToolClient.of(client).page("/read?key=w00/0").status();
         } catch (VarveException e) { // Such as a node that was just killed.
             return 0;
         }
@@ -271,7 +274,7 @@ class ClosingClusterTest {
         List<CompletableFuture<Integer>> reads = new ArrayList<>();
         try {
             try (VarveClient client = client(admin, leader)) {
-                client.document("DELETE", "/v1/users/gone", null, null);
+                ToolClient.of(client).document("DELETE", "/v1/users/gone", null, null);
             }
             clients.forEach(client -> reads.add(CompletableFuture.supplyAsync(
                     () -> {

@@ -6,6 +6,7 @@ import dev.varve.client.ClientOptions;
 import dev.varve.client.KeyValue;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.testkit.network.FreePort;
@@ -220,7 +221,8 @@ public final class ClusterProcesses implements AutoCloseable {
 
     private @Nullable String leader(String asked) {
         try (VarveClient client = node(asked).client()) {
-            Matcher leader = LEADER.matcher(client.page("/v1/cluster").text());
+            Matcher leader =
+                    LEADER.matcher(ToolClient.of(client).page("/v1/cluster").text());
             return leader.find() ? leader.group(1) : null;
         } catch (UnreachableException away) {
             return null;
@@ -241,7 +243,7 @@ public final class ClusterProcesses implements AutoCloseable {
         for (String name : NAMES) {
             try (VarveClient client = node(name).client()) {
                 node(name).await("all nodes are there, as " + name + " sees it", () -> {
-                    String page = client.page("/v1/cluster").text();
+                    String page = ToolClient.of(client).page("/v1/cluster").text();
                     return !page.contains("\"reachable\":false")
                             && !page.contains("\"voter\":false")
                             && LEADER.matcher(page).find();
@@ -252,7 +254,7 @@ public final class ClusterProcesses implements AutoCloseable {
 
     private static BooleanSupplier caughtUp(VarveClient client) {
         return () -> {
-            String page = client.page("/v1/cluster").text();
+            String page = ToolClient.of(client).page("/v1/cluster").text();
             return !page.contains("\"reachable\":false")
                     && !page.contains("\"voter\":false")
                     && LAG.matcher(page).results().allMatch(lag -> lag.group(1).equals("0"));

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.client.OverloadedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import java.nio.file.Path;
 import java.util.List;
@@ -55,7 +56,7 @@ class FailingDiskTest {
         assertThatThrownBy(() -> client.put("key".getBytes(UTF_8), "value".getBytes(UTF_8)))
                 .isInstanceOf(OverloadedException.class)
                 .hasMessageContaining("disk failed while the log was written");
-        VarveClient.Page ready = client.page("/readyz");
+        ToolClient.Page ready = ToolClient.of(client).page("/readyz");
         assertThat(ready.status()).isEqualTo(503);
         assertThat(ready.text())
                 .contains("not-ready", "disk failed while the log was written", "Input/output error", "restart");

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -61,7 +62,7 @@ class FullDiskTest {
             fill(client, keys);
             disk.fill(); // So that there is no space for tables either.
             double refusedMillis = medianMillisOfRefusals(client);
-            assertThat(client.page("/readyz").text()).contains("not-ready", "disk is full");
+            assertThat(ToolClient.of(client).page("/readyz").text()).contains("not-ready", "disk is full");
             for (int i = 0; i < DELETES; i++) {
                 client.delete(keys.removeLast());
             }

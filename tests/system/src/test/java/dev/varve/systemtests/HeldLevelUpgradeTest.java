@@ -4,6 +4,7 @@ import static dev.varve.systemtests.ClusterProcesses.NAMES;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import java.nio.file.Path;
@@ -40,13 +41,13 @@ class HeldLevelUpgradeTest {
             node.await(
                     "readiness names the member",
                     PAUSE,
-                    () -> upgraded.page("/readyz").text().contains("--max-level"));
-            assertThat(upgraded.page("/readyz").text()).contains("n1");
+                    () -> ToolClient.of(upgraded).page("/readyz").text().contains("--max-level"));
+            assertThat(ToolClient.of(upgraded).page("/readyz").text()).contains("n1");
             node.await("the log names the member", PAUSE, () -> node.log().matches("(?s).*n1[^\n]*--max-level.*"));
             letLeadAndHandOver(cluster, old);
             old.put(KEY, KEY);
-            assertThat(upgraded.page("/readyz").status()).isEqualTo(503);
-            assertThat(upgraded.page("/v1/key?key=key").status()).isEqualTo(503);
+            assertThat(ToolClient.of(upgraded).page("/readyz").status()).isEqualTo(503);
+            assertThat(ToolClient.of(upgraded).page("/v1/key?key=key").status()).isEqualTo(503);
             for (String name : NAMES) {
                 assertThat(ReleasedArchive.level(directory.resolve(name + "/data")))
                         .as(name)
@@ -67,7 +68,7 @@ class HeldLevelUpgradeTest {
         ServerProcess node = cluster.node("n3");
         node.await("the new node has led, and has handed over", PAUSE.multipliedBy(5), () -> {
             try {
-                old.change("POST", "/v1/cluster/transfer-leadership?to=n3");
+                ToolClient.of(old).change("POST", "/v1/cluster/transfer-leadership?to=n3");
             } catch (VarveException e) { // The node has handed over before the answer, or has not caught up.
                 System.out.println(e.getMessage());
             }

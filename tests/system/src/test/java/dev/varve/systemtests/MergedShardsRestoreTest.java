@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.Main;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ShardStatus;
@@ -104,9 +105,9 @@ class MergedShardsRestoreTest {
                 () -> status(url).retired().isEmpty());
         node.await("the node has deleted them", () -> !Files.exists(directory.resolve("n1/data/shards/2")));
         try (VarveClient client = node.client()) {
-            assertThatThrownBy(() -> client.document("POST", "/v1/backup/holds?shard=2", null, null))
+            assertThatThrownBy(() -> ToolClient.of(client).document("POST", "/v1/backup/holds?shard=2", null, null))
                     .hasMessageContaining("is gone");
-            assertThatThrownBy(() -> client.document("GET", "/v1/backup/log?shard=2&from=1", null, null))
+            assertThatThrownBy(() -> ToolClient.of(client).document("GET", "/v1/backup/log?shard=2&from=1", null, null))
                     .hasMessageContaining("is gone");
         }
         awaitArchived(node, Instant.now());

@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static dev.varve.systemtests.RedisContents.call;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ShardStatus;
@@ -30,7 +31,8 @@ final class NewestFormats {
     /** Returns the level that a node reports. */
     static int level(VarveClient admin) {
         return Objects.requireNonNull(
-                ClusterStatus.parse(admin.page("/v1/cluster").text()).level());
+                ClusterStatus.parse(ToolClient.of(admin).page("/v1/cluster").text())
+                        .level());
     }
 
     static void awaitHighestLevel(ServerProcess server, VarveClient admin) {

@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.sequencer.users.Secret;
 import java.nio.file.Files;
@@ -72,21 +73,21 @@ class QuietLogTest {
 
         ServerProcess removed = cluster.node("n3");
         cluster.awaitWhole();
-        client.change("DELETE", "/v1/cluster/members?id=n3");
+        ToolClient.of(client).change("DELETE", "/v1/cluster/members?id=n3");
         try (VarveClient asked = removed.client()) {
             removed.await(
                     "it knows of its removal",
-                    () -> asked.page("/readyz").text().contains("was removed"));
+                    () -> ToolClient.of(asked).page("/readyz").text().contains("was removed"));
         }
         assertThat(removed.stop()).isZero();
         removed.wipe();
-        client.change("POST", "/v1/cluster/members?id=n3");
+        ToolClient.of(client).change("POST", "/v1/cluster/members?id=n3");
         removed.start();
         writers.await(WRITES_BETWEEN_STEPS, removed);
     }
 
     private static void lead(ClusterProcesses cluster, VarveClient client, String name) {
         cluster.awaitWhole();
-        client.change("POST", "/v1/cluster/transfer-leadership?to=" + name);
+        ToolClient.of(client).change("POST", "/v1/cluster/transfer-leadership?to=" + name);
     }
 }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.ShownKey;
@@ -92,7 +93,8 @@ final class ReleasedAdditions {
     }
 
     private static QuotaList quotas(VarveClient client) {
-        return QuotaList.parse(client.document("GET", "/v1/quotas", null, null).text());
+        return QuotaList.parse(
+                ToolClient.of(client).document("GET", "/v1/quotas", null, null).text());
     }
 
     /** Returns the deadline of a field in milliseconds since 1970, or -1 if it has none, or -2 if it is missing. */

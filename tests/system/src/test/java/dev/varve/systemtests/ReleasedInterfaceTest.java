@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static dev.varve.systemtests.ReleasedLists.released;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.testkit.network.FreePort;
@@ -161,10 +162,10 @@ class ReleasedInterfaceTest {
             server.await(
                     "the keys with a deadline are counted",
                     Duration.ofMillis(100),
-                    () -> client.page("/metrics").text().contains("\nvarve_keys_with_deadline "));
-            String page = client.page("/metrics").text();
-            client.change("DELETE", "/v1/quotas?prefix=metrics/");
-            client.change("DELETE", "/v1/backup/status?repository=/metrics");
+                    () -> ToolClient.of(client).page("/metrics").text().contains("\nvarve_keys_with_deadline "));
+            String page = ToolClient.of(client).page("/metrics").text();
+            ToolClient.of(client).change("DELETE", "/v1/quotas?prefix=metrics/");
+            ToolClient.of(client).change("DELETE", "/v1/backup/status?repository=/metrics");
             ReleasedLists.checkMetrics(page, "metrics.txt");
         }
     }

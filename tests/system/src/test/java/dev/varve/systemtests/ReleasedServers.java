@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.within;
 import dev.varve.client.KeyValue;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
@@ -74,7 +75,9 @@ final class ReleasedServers {
     }
 
     static void checkReplicas(VarveClient admin) {
-        assertThat(admin.document("POST", "/v1/cluster/compare", null, null).text())
+        assertThat(ToolClient.of(admin)
+                        .document("POST", "/v1/cluster/compare", null, null)
+                        .text())
                 .startsWith("{\"equal\":true");
     }
 

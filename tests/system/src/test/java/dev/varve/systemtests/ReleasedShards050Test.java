@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.restore.Moment;
+import dev.varve.client.ToolClient;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
@@ -83,7 +84,7 @@ class ReleasedShards050Test extends ReleasedShardsFixture {
                     .extracting(ShardStatus.Shard::id)
                     .containsExactly(9, 10);
             assertThat(shards.status().shards().getLast().pinned()).isTrue();
-            admin.change("POST", "/v1/shards/balancer?rest=1");
+            ToolClient.of(admin).change("POST", "/v1/shards/balancer?rest=1");
             node.await(
                     "no retired shard", PAUSE, () -> shards.status().retired().isEmpty());
         });

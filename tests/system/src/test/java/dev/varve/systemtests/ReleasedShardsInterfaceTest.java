@@ -1,5 +1,6 @@
 package dev.varve.systemtests;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
@@ -50,9 +51,9 @@ class ReleasedShardsInterfaceTest {
             ReleasedLists.checkCommands(redisPort, "cluster-redis.txt");
             node.await("a shard has load", Duration.ofMillis(100), () -> {
                 client.put(new byte[] {'a'}, new byte[0]);
-                return client.page("/metrics").text().contains("\nvarve_busiest_shard_request_rate{");
+                return ToolClient.of(client).page("/metrics").text().contains("\nvarve_busiest_shard_request_rate{");
             });
-            ReleasedLists.checkMetrics(client.page("/metrics").text(), "shards-metrics.txt");
+            ReleasedLists.checkMetrics(ToolClient.of(client).page("/metrics").text(), "shards-metrics.txt");
         }
     }
 

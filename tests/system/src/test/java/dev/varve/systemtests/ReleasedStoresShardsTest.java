@@ -9,6 +9,7 @@ import dev.varve.client.Change;
 import dev.varve.client.Changes;
 import dev.varve.client.Entry;
 import dev.varve.client.PutOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
@@ -106,7 +107,9 @@ class ReleasedStoresShardsTest {
 
     /** Returns each key with its type, size and revision. */
     private static List<String> tags(VarveClient client) {
-        String keys = client.document("GET", "/v1/keys?sizes=true", null, null).text();
+        String keys = ToolClient.of(client)
+                .document("GET", "/v1/keys?sizes=true", null, null)
+                .text();
         List<String> tags = List.of(keys.substring(0, keys.lastIndexOf(']'))
                 .replaceAll(",\"ttl\":\"\\w+\"", "")
                 .split("},", -1));

@@ -11,6 +11,7 @@ import dev.varve.client.Change;
 import dev.varve.client.Changes;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.PutOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -304,7 +305,7 @@ class RollingUpgradeTest {
     private void awaitLeader(String name) {
         try (VarveClient admin = client(name, adminSecret)) {
             pace.underLoad(() -> await(name, name + " leads", () -> {
-                if (admin.page("/v1/cluster").text().contains("\"leader\":\"" + name + "\"")) {
+                if (ToolClient.of(admin).page("/v1/cluster").text().contains("\"leader\":\"" + name + "\"")) {
                     return true;
                 }
                 transferLeadership(admin, name);
@@ -342,7 +343,10 @@ class RollingUpgradeTest {
         List<Integer> subscriptions =
                 queues.stream().map(JobQueue::subscriptions).toList();
         try (VarveClient admin = client("n2", adminSecret)) {
-            admin.change("POST", "/v1/shards/balancer?paused=true"); // It would merge all shards of the older version.
+            ToolClient.of(admin)
+                    .change(
+                            "POST",
+                            "/v1/shards/balancer?paused=true"); // It would merge all shards of the older version.
         }
         BOUNDARIES.subList(0, 2).forEach(this::mergeAt);
         assertThat(queues.stream().map(JobQueue::subscriptions))
@@ -372,7 +376,10 @@ class RollingUpgradeTest {
                 await(
                         name,
                         "doctor names the old archiver",
-                        () -> admin.page("/v1/admin/findings").text().contains("outdated-archiver"));
+                        () -> ToolClient.of(admin)
+                                .page("/v1/admin/findings")
+                                .text()
+                                .contains("outdated-archiver"));
             }
             awaitWrites();
         }
@@ -431,7 +438,7 @@ class RollingUpgradeTest {
     /** Lets the balancer give each restarted node the lead of a shard, so that writes span both versions. */
     private void spreadLeaders() {
         try (VarveClient admin = client("n1", adminSecret)) {
-            admin.change("POST", "/v1/shards/balancer?paused=false&rest=1");
+            ToolClient.of(admin).change("POST", "/v1/shards/balancer?paused=false&rest=1");
         }
     }
 
@@ -454,13 +461,13 @@ class RollingUpgradeTest {
         callUntil(through, "\"mark\"", "FUNCTION", "LOAD", "REPLACE", library);
         try (VarveClient admin = client(through, adminSecret)) {
             admin.put(bytes("quota/key"), new byte[1_200_000]);
-            admin.change("PUT", "/v1/quotas?prefix=quota/&max_bytes=1048576");
+            ToolClient.of(admin).change("PUT", "/v1/quotas?prefix=quota/&max_bytes=1048576");
             for (String name : NAMES) {
                 callUntil(name, '"' + version + '"', "FCALL", "mark", "1", "marks", name);
                 callUntil(next(name), "[:8", "HTTL", "marks", "FIELDS", "1", name);
                 callUntil(name, "-OOM", "SET", "quota/more", version);
             }
-            admin.change("DELETE", "/v1/quotas?prefix=quota/");
+            ToolClient.of(admin).change("DELETE", "/v1/quotas?prefix=quota/");
         }
         for (String name : NAMES) {
             callUntil(name, "+OK", "SET", "quota/more", version);
@@ -489,11 +496,12 @@ class RollingUpgradeTest {
     /** Asks a node that does not lead. A comparison may find no common revision under load, and is then repeated. */
     private void changeMembersAndCompare(String through) {
         try (VarveClient admin = client(through, adminSecret)) {
-            admin.change("POST", "/v1/cluster/members?id=absent&learner=true");
-            admin.change("DELETE", "/v1/cluster/members?id=absent");
+            ToolClient.of(admin).change("POST", "/v1/cluster/members?id=absent&learner=true");
+            ToolClient.of(admin).change("DELETE", "/v1/cluster/members?id=absent");
             await(through, "the replicas are equal", () -> {
                 try {
-                    return admin.document("POST", "/v1/cluster/compare", null, null)
+                    return ToolClient.of(admin)
+                            .document("POST", "/v1/cluster/compare", null, null)
                             .text()
                             .startsWith("{\"equal\":true");
                 } catch (VarveException e) {
@@ -573,7 +581,7 @@ class RollingUpgradeTest {
 
     private static void transferLeadership(VarveClient admin, String name) {
         try {
-            admin.change("POST", "/v1/cluster/transfer-leadership?to=" + name);
+            ToolClient.of(admin).change("POST", "/v1/cluster/transfer-leadership?to=" + name);
         } catch (VarveException e) { // An earlier transfer is in progress. The caller tries again.
             System.out.println(e.getMessage());
         }
@@ -588,28 +596,32 @@ class RollingUpgradeTest {
                 await(
                         name,
                         "the new user is known",
-                        () -> guest.page("/v1/whoami").status() == 200);
-                assertThat(guest.page("/v1/key?key=guest/none").status()).isEqualTo(404);
-                assertThat(guest.page("/v1/key?key=app/first").status()).isEqualTo(403);
+                        () -> ToolClient.of(guest).page("/v1/whoami").status() == 200);
+                assertThat(ToolClient.of(guest).page("/v1/key?key=guest/none").status())
+                        .isEqualTo(404);
+                assertThat(ToolClient.of(guest).page("/v1/key?key=app/first").status())
+                        .isEqualTo(403);
                 assertThat(redis.call("GET", "app/first")).startsWith("-NOAUTH");
                 assertThat(redis.call("AUTH", secret)).isEqualTo("+OK");
                 assertThat(redis.call("SET", "guest/none", "")).startsWith("-NOPERM");
             }
         }
         try (VarveClient admin = client(through, adminSecret)) {
-            admin.change("DELETE", "/v1/users/guest");
+            ToolClient.of(admin).change("DELETE", "/v1/users/guest");
         }
         for (String name : NAMES) {
             try (VarveClient guest = only(name, secret)) {
-                assertThat(guest.page("/v1/key?key=guest/none").status()).isEqualTo(401);
+                assertThat(ToolClient.of(guest).page("/v1/key?key=guest/none").status())
+                        .isEqualTo(401);
             }
         }
     }
 
     private String addUser(String through, String user, String right) {
         try (VarveClient admin = client(through, adminSecret)) {
-            admin.document("PUT", "/v1/users/" + user, null, "{\"rights\":[" + right + "]}");
-            String answer = admin.document("POST", "/v1/users/" + user + "/secrets", null, null)
+            ToolClient.of(admin).document("PUT", "/v1/users/" + user, null, "{\"rights\":[" + right + "]}");
+            String answer = ToolClient.of(admin)
+                    .document("POST", "/v1/users/" + user + "/secrets", null, null)
                     .text();
             return answer.substring(answer.indexOf("vrv_")).substring(0, Secret.CHARACTERS);
         }
@@ -781,8 +793,9 @@ class RollingUpgradeTest {
             try (VarveClient admin = only(name, adminSecret)) {
                 await(name, "all nodes are there, as " + name + " sees it", () -> {
                     try {
-                        return admin.page("/readyz").status() == 200
-                                && admin.page("/v1/cluster")
+                        return ToolClient.of(admin).page("/readyz").status() == 200
+                                && ToolClient.of(admin)
+                                                .page("/v1/cluster")
                                                 .text()
                                                 .split("\"voter\":true,[^}]*\"reachable\":true", -1)
                                                 .length

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.testkit.Eventually;
@@ -144,7 +145,7 @@ public final class ServerProcess implements AutoCloseable {
 
     private static boolean answers(VarveClient client, String path) {
         try {
-            return client.page(path).status() == 200;
+            return ToolClient.of(client).page(path).status() == 200;
         } catch (UnreachableException notListening) {
             return false;
         }
@@ -205,7 +206,8 @@ public final class ServerProcess implements AutoCloseable {
 
     /** The value of a metric without labels. */
     public double metric(VarveClient client, String name) {
-        return client.page("/metrics")
+        return ToolClient.of(client)
+                .page("/metrics")
                 .text()
                 .lines()
                 .filter(line -> line.startsWith(name + " "))

@@ -8,6 +8,7 @@ import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.testkit.network.FreePort;
 import java.lang.foreign.Arena;
@@ -111,8 +112,8 @@ class ServiceManagerTest {
             node.launch();
             node.await("READY=1", () -> receiver.receive().equals("READY=1"));
             try (VarveClient client = node.client()) {
-                assertThat(client.page("/livez").status()).isEqualTo(200);
-                assertThat(client.page("/readyz").status()).isEqualTo(503);
+                assertThat(ToolClient.of(client).page("/livez").status()).isEqualTo(200);
+                assertThat(ToolClient.of(client).page("/readyz").status()).isEqualTo(503);
             }
         }
     }

@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
@@ -43,11 +44,14 @@ record ShardChanges(VarveClient admin, ServerProcess node) {
     }
 
     ShardStatus status() {
-        return ShardStatus.parse(admin.document("GET", "/v1/shards", null, null).text());
+        return ShardStatus.parse(
+                ToolClient.of(admin).document("GET", "/v1/shards", null, null).text());
     }
 
     private void run(String target) {
-        long number = ShardJob.parse(admin.document("POST", target, null, null).text())
+        long number = ShardJob.parse(ToolClient.of(admin)
+                        .document("POST", target, null, null)
+                        .text())
                 .number();
         node.await("the job of " + target, Duration.ofMillis(100), () -> {
             ShardJob job = status().job(number);

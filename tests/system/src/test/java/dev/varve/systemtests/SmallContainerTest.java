@@ -2,6 +2,7 @@ package dev.varve.systemtests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -46,7 +47,7 @@ class SmallContainerTest {
                     }
                 }
                 try (VarveClient client = server.client()) {
-                    assertThat(client.page("/readyz").status()).isEqualTo(200);
+                    assertThat(ToolClient.of(client).page("/readyz").status()).isEqualTo(200);
                     assertThat(server.metric(client, "varve_revision")).isGreaterThan(1_000);
                 }
             }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.Main;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
@@ -152,7 +153,7 @@ final class StoryCluster implements AutoCloseable {
     void awaitStatus(String what, BooleanSupplier condition) {
         try (VarveClient client = client()) {
             await(what, () -> {
-                VarveClient.Page page = client.page("/v1/shards");
+                ToolClient.Page page = ToolClient.of(client).page("/v1/shards");
                 if (page.status() != 200) {
                     return false;
                 }
@@ -250,7 +251,7 @@ final class StoryCluster implements AutoCloseable {
 
     void change(String method, String target) {
         try (VarveClient client = client()) {
-            client.change(method, target);
+            ToolClient.of(client).change(method, target);
         }
     }
 

@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +31,7 @@ class SwappedDirectoryTest {
 
                 leader.await(
                         "it says why it is not ready",
-                        () -> probe.page("/readyz").text().contains("was moved, replaced or deleted"));
+                        () -> ToolClient.of(probe).page("/readyz").text().contains("was moved, replaced or deleted"));
                 client.put("after".getBytes(UTF_8), new byte[] {'2'});
             }
             assertThat(leader.stop()).isZero();

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.client.Change;
 import dev.varve.client.Changes;
 import dev.varve.client.PutOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
 import dev.varve.protocol.ShardStatus;
@@ -189,7 +190,7 @@ class ValueLimitTest {
             shards.enable();
             shards.split("hash-3");
             shards.split("hash-6");
-            admin.change("POST", "/v1/shards/balancer?paused=false&rest=1");
+            ToolClient.of(admin).change("POST", "/v1/shards/balancer?paused=false&rest=1");
             cluster.node("n1")
                     .await(
                             "several leaders",
@@ -199,7 +200,7 @@ class ValueLimitTest {
                                             .distinct()
                                             .count()
                                     > 1);
-            admin.change("POST", "/v1/shards/balancer?paused=true");
+            ToolClient.of(admin).change("POST", "/v1/shards/balancer?paused=true");
         }
         writeAtOnce(9);
         expectLargest("n2", "HGET", "hash-8", "f");

@@ -5,6 +5,7 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Printable;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.QueryParameters;
@@ -64,7 +65,7 @@ final class BackupDropCommand implements Callable<Integer> {
 
     private static String drop(VarveClient client, String repository) {
         RequestTarget target = new RequestTarget(Routes.BACKUP_STATUS).with(QueryParameters.REPOSITORY, repository);
-        var _ = client.document("DELETE", target.text(), null, null);
+        var _ = ToolClient.of(client).document("DELETE", target.text(), null, null);
         return repository;
     }
 }

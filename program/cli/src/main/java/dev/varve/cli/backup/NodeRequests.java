@@ -12,6 +12,7 @@ import dev.varve.client.ClientOptions;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.OverloadedException;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -123,7 +124,7 @@ final class NodeRequests implements AutoCloseable {
 
     private InputStream download(String target, boolean large, Duration bulkTimeout) throws IOException {
         InputStream body = large ? bulk.open(target, secret(), bulkTimeout) : null;
-        return body != null ? body : send(sender -> sender.download(target));
+        return body != null ? body : send(sender -> ToolClient.of(sender).download(target));
     }
 
     /** Returns the secret of the client, also if somebody has typed it. */

@@ -12,6 +12,7 @@ import dev.varve.backup.source.UnavailableException;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Usage;
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ArchiverVersion;
 import dev.varve.protocol.BackupHold;
@@ -177,8 +178,9 @@ public final class NodeSource implements BackupSource {
 
     @Override
     public List<BackupSource> members() throws IOException {
-        ClusterStatus status = brief.send(client -> ClusterStatus.parse(
-                client.document("GET", Routes.CLUSTER, null, null).text()));
+        ClusterStatus status = brief.send(client -> ClusterStatus.parse(ToolClient.of(client)
+                .document("GET", Routes.CLUSTER, null, null)
+                .text()));
         List<BackupSource> found = new ArrayList<>();
         for (ClusterStatus.Member member : status.members()) {
             String http = member.http();
@@ -202,8 +204,9 @@ public final class NodeSource implements BackupSource {
     public Hold hold(int shard) throws IOException {
         BackupHold answer = send(
                 shard,
-                group -> node.send(client -> BackupHold.parse(
-                        client.document("POST", holdTarget + group, null, null).text())));
+                group -> node.send(client -> BackupHold.parse(ToolClient.of(client)
+                        .document("POST", holdTarget + group, null, null)
+                        .text())));
         try {
             List<BackupFile> files = answer.files().stream()
                     .map(file -> new BackupFile(
@@ -256,7 +259,7 @@ public final class NodeSource implements BackupSource {
     }
 
     private static void release(NodeRequests node, String target) throws IOException {
-        node.send(client -> client.document("DELETE", target, null, null));
+        node.send(client -> ToolClient.of(client).document("DELETE", target, null, null));
     }
 
     @Override
@@ -371,7 +374,7 @@ public final class NodeSource implements BackupSource {
     private void put(RepositoryStatus status, @Nullable Long archivedRevision) throws IOException {
         RepositoryReport report = new RepositoryReport(status, archivedRevision);
         String json = label != null && label.interval() != null ? VERSION.toJson(report) : report.toJson();
-        brief.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
+        brief.send(client -> ToolClient.of(client).document("PUT", Routes.BACKUP_STATUS, null, json));
     }
 
     @Override
@@ -395,7 +398,7 @@ public final class NodeSource implements BackupSource {
 
         @Override
         public void renew() throws IOException {
-            brief.send(client -> client.document("PUT", target, null, null));
+            brief.send(client -> ToolClient.of(client).document("PUT", target, null, null));
         }
 
         @Override

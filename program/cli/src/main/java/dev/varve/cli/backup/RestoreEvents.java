@@ -3,6 +3,7 @@ package dev.varve.cli.backup;
 import dev.varve.backupserver.RestoreEvent;
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.QueryParameters;
@@ -33,7 +34,7 @@ final class RestoreEvents {
                 .with(QueryParameters.TO, moment.toString())
                 .with(QueryParameters.PREFIX, prefix);
         try {
-            var _ = client.document("POST", target.text(), null, null);
+            var _ = ToolClient.of(client).document("POST", target.text(), null, null);
         } catch (VarveException e) {
             console.say(WARNING + ErrorMessage.of(e));
         }

@@ -9,6 +9,7 @@ import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.HostNames;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.Routes;
 import dev.varve.storage.io.ByteSizes;
@@ -242,7 +243,7 @@ public final class BenchCommand implements Callable<Integer> {
                 addresses.add(address);
             }
             // Says in the usual words if nobody is there.
-            client.page(Routes.READYZ);
+            ToolClient.of(client).page(Routes.READYZ);
             secure = isSecure(client.servers().getFirst());
         }
         return addresses;

@@ -5,6 +5,7 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.client.OutcomeUnknownException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.QueryParameters;
@@ -44,7 +45,9 @@ abstract sealed class ClusterChange implements Callable<Integer> {
     int change(String method, RequestTarget target, UnaryOperator<String> words) throws IOException {
         String answer;
         try (VarveClient client = connection.connect()) {
-            answer = client.document(method, target.text(), null, null).text();
+            answer = ToolClient.of(client)
+                    .document(method, target.text(), null, null)
+                    .text();
         }
         console.println(words.apply(answer));
         return ExitCode.OK;

@@ -5,6 +5,7 @@ import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.QueryParameters;
@@ -45,11 +46,12 @@ public final class ClusterVerifyCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         String page;
         try (VarveClient client = connection.connect()) {
-            client.change(
-                    "POST",
-                    new RequestTarget(Routes.COMPARE)
-                            .with(QueryParameters.TIMEOUT, ParameterText.of(connection.timeout()))
-                            .text());
+            ToolClient.of(client)
+                    .change(
+                            "POST",
+                            new RequestTarget(Routes.COMPARE)
+                                    .with(QueryParameters.TIMEOUT, ParameterText.of(connection.timeout()))
+                                    .text());
             page = ConnectionOptions.page(client, Routes.DIGESTS);
         }
         ReplicaComparison digests = ReplicaComparison.parse(page);

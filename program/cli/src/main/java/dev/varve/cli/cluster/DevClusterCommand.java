@@ -10,6 +10,7 @@ import dev.varve.cli.server.DefaultMemory;
 import dev.varve.cli.shards.ShardClient;
 import dev.varve.cli.shards.TrialShards;
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.Routes;
@@ -261,7 +262,7 @@ public final class DevClusterCommand implements Callable<Integer> {
     /** What a node lacks to be ready; empty if nothing. */
     private static String missing(VarveClient client) {
         try {
-            VarveClient.Page page = client.page(Routes.READYZ);
+            ToolClient.Page page = ToolClient.of(client).page(Routes.READYZ);
             return page.status() == OK ? "" : "it is not ready: " + ErrorMessage.ofPage(page.text());
         } catch (VarveException silent) {
             return "it does not answer yet.";

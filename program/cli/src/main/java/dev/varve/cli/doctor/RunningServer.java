@@ -6,6 +6,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.ErrorCode;
@@ -61,13 +62,13 @@ final class RunningServer {
 
     private @Nullable FindingsReport ask(String url) {
         try (VarveClient client = connection.connect(url, ONCE)) {
-            VarveClient.Page page = client.page(Routes.FINDINGS + "?nodes=all");
+            ToolClient.Page page = ToolClient.of(client).page(Routes.FINDINGS + "?nodes=all");
             if (page.status() == OK) {
                 return withMoves(FindingsReport.parse(page.text()), client);
             }
             ReceivedProblem problem = problem(page);
             if (problem.is(ErrorCode.NOT_READY)) {
-                failures.add(notReady(url, problem, client.page(Routes.READYZ)));
+                failures.add(notReady(url, problem, ToolClient.of(client).page(Routes.READYZ)));
                 return null;
             }
             String why = problem.code().isEmpty()
@@ -94,12 +95,12 @@ final class RunningServer {
         return null;
     }
 
-    private static ReceivedProblem problem(VarveClient.Page page) {
+    private static ReceivedProblem problem(ToolClient.Page page) {
         return ReceivedProblem.parse(page.status(), page.text().getBytes(StandardCharsets.UTF_8));
     }
 
     /** A node that may lack some users refuses all of them. But its probe tells clients on its machine the cause. */
-    private static Finding notReady(String url, ReceivedProblem refusal, VarveClient.Page probe) {
+    private static Finding notReady(String url, ReceivedProblem refusal, ToolClient.Page probe) {
         ReceivedProblem cause = problem(probe);
         boolean isTold = cause.is(ErrorCode.NOT_READY) && !cause.detail().isEmpty();
         return new Finding(

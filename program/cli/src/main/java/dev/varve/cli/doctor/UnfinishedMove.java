@@ -5,6 +5,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.Finding;
@@ -20,7 +21,7 @@ final class UnfinishedMove {
     /** Finds nothing if the user may not read the state. */
     static List<Finding> check(VarveClient client) {
         RangeQuery state = RangeQuery.prefix(Move.STATE_PREFIX.getBytes(StandardCharsets.US_ASCII));
-        try (RangeReader keys = client.staleEntries(state.withKeysOnly())) {
+        try (RangeReader keys = ToolClient.of(client).staleEntries(state.withKeysOnly())) {
             Listed key = keys.nextListed();
             while (key != null && Move.isMark(key.key())) {
                 key = keys.nextListed();

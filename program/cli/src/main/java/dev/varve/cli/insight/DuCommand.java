@@ -10,6 +10,7 @@ import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Printable;
 import dev.varve.cli.SeparatorOption;
 import dev.varve.cli.Usage;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.QuotaList;
@@ -106,7 +107,7 @@ public final class DuCommand implements Callable<Integer> {
 
     /** Returns the quotas that cover some of the keys; none if the server refuses to list them. */
     private static List<QuotaList.Item> quotas(VarveClient client, byte[] prefix) {
-        VarveClient.Page page = client.page(Routes.QUOTAS);
+        ToolClient.Page page = ToolClient.of(client).page(Routes.QUOTAS);
         return page.status() != OK
                 ? List.of()
                 : QuotaList.parse(page.text()).quotas().stream()

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Printable;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.NodeReports;
@@ -37,7 +38,7 @@ public final class Reports {
      * @throws Failure if the server refuses
      */
     static String fetch(VarveClient client, RequestTarget target, String rights) {
-        VarveClient.Page page = client.page(target.text());
+        ToolClient.Page page = ToolClient.of(client).page(target.text());
         if (page.status() == OK) {
             return page.text();
         }

@@ -16,6 +16,7 @@ import dev.varve.cli.insight.QuotaTable;
 import dev.varve.cli.insight.Reports;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.QuotaList;
@@ -107,7 +108,7 @@ public final class QuotaCommand implements Callable<Integer> {
 
     private static void send(VarveClient client, String method, RequestTarget target) {
         try {
-            client.document(method, target.text(), null, null);
+            ToolClient.of(client).document(method, target.text(), null, null);
         } catch (OutcomeUnknownException e) {
             throw new Failure(Printable.line(ErrorMessage.of(e)) + SEE_LIST, e);
         } catch (RefusedException e) {

@@ -6,6 +6,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Printable;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.ClusterStatus;
@@ -76,7 +77,7 @@ public final class ShardClient {
 
     /** Returns the answer of {@value Routes#SHARDS}. */
     public static String page(VarveClient client) {
-        VarveClient.Page page = client.page(Routes.SHARDS);
+        ToolClient.Page page = ToolClient.of(client).page(Routes.SHARDS);
         if (page.status() == OK) {
             return page.text();
         }
@@ -89,13 +90,13 @@ public final class ShardClient {
 
     /** Returns false also if the node does not say. */
     boolean rootLacksLeader() {
-        VarveClient.Page page = client.page(Routes.CLUSTER);
+        ToolClient.Page page = ToolClient.of(client).page(Routes.CLUSTER);
         return page.status() == OK && ClusterStatus.parse(page.text()).leader() == null;
     }
 
     /** Returns whether the node takes the secret in use for its own admin secret. */
     boolean hasAdminSecret() {
-        VarveClient.Page page = client.page("/v1/whoami");
+        ToolClient.Page page = ToolClient.of(client).page("/v1/whoami");
         return page.status() == OK && UserStatus.parse(page.text()).name().equals("@admin-secret");
     }
 
@@ -224,7 +225,9 @@ public final class ShardClient {
 
     private String send(String method, RequestTarget target) {
         try {
-            return client.document(method, target.text(), null, null).text();
+            return ToolClient.of(client)
+                    .document(method, target.text(), null, null)
+                    .text();
         } catch (OutcomeUnknownException e) {
             throw new Failure("It is unknown whether the cluster has accepted the change." + SEE_LIST, e);
         } catch (RefusedException e) {

@@ -4,6 +4,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Routes;
@@ -46,7 +47,7 @@ public final class ScrubCommand implements Callable<Integer> {
         String page;
         DamageReport report;
         try (VarveClient client = connection.connect()) {
-            client.change("POST", Routes.SCRUB);
+            ToolClient.of(client).change("POST", Routes.SCRUB);
             page = fetch(client);
             report = DamageReport.parse(page);
             while (report.running()) {

@@ -7,6 +7,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputOptions;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.EntryJson;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.Routes;
@@ -87,8 +88,8 @@ public final class StatusCommand implements Callable<Integer> {
 
     private Status ask(String url) {
         try (VarveClient client = connection.connect(url, ClientOptions.defaults())) {
-            VarveClient.Page ready = client.page(Routes.READYZ);
-            VarveClient.Page metrics = client.page(Routes.METRICS);
+            ToolClient.Page ready = ToolClient.of(client).page(Routes.READYZ);
+            ToolClient.Page metrics = ToolClient.of(client).page(Routes.METRICS);
             return new Status(
                     url, ready.status() == OK, ready.text().strip(), metrics.status() == OK ? metrics.text() : null);
         } catch (VarveException e) {

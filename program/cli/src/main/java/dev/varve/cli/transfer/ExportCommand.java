@@ -15,6 +15,7 @@ import dev.varve.cli.Usage;
 import dev.varve.client.Keys;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.RespStatus;
 import dev.varve.protocol.Routes;
@@ -196,7 +197,7 @@ public final class ExportCommand implements Callable<Integer> {
     }
 
     private static List<Loss> librariesLeftOut(VarveClient client) {
-        VarveClient.Page page = client.page(Routes.RESP);
+        ToolClient.Page page = ToolClient.of(client).page(Routes.RESP);
         Long count = page.status() == HTTP_OK ? RespStatus.parse(page.text()).libraries() : null;
         String found = count == null
                 ? "The server does not tell whether the store has functions."

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.ReceivedProblem;
@@ -105,9 +106,9 @@ final class RespFinder implements Port.Opener {
 
     /** Returns the answer of a node, which has an address unless {@code --resp} makes that needless. */
     private RespStatus ask(URI node) throws IOException {
-        VarveClient.Page page;
+        ToolClient.Page page;
         try (VarveClient client = connection.connect(node.toString(), ONCE)) {
-            page = client.page(Routes.RESP);
+            page = ToolClient.of(client).page(Routes.RESP);
         } catch (VarveException e) {
             throw new IOException(e.getMessage(), e);
         }

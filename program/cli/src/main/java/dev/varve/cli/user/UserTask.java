@@ -9,6 +9,7 @@ import dev.varve.cli.Printable;
 import dev.varve.cli.Usage;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.RequestTarget;
@@ -94,7 +95,7 @@ abstract sealed class UserTask implements Callable<Integer> {
         String target = new RequestTarget(path(name) + "/secrets")
                 .with("expires", expires)
                 .text();
-        return client.document("POST", target, null, null).text();
+        return ToolClient.of(client).document("POST", target, null, null).text();
     }
 
     /** A command about one user. */
@@ -148,11 +149,11 @@ abstract sealed class UserTask implements Callable<Integer> {
         void act() throws IOException {
             UserJson changed = run(client -> {
                 for (int attempt = 1; ; attempt++) {
-                    VarveClient.Document before = client.document("GET", path(), null, null);
+                    ToolClient.Document before = ToolClient.of(client).document("GET", path(), null, null);
                     UserJson after = editedOrConfirmed(
                             client, UserStatus.parse(before.text()).settings());
                     try {
-                        client.document("PUT", target(), before.tag(), after.toJson());
+                        ToolClient.of(client).document("PUT", target(), before.tag(), after.toJson());
                         return after;
                     } catch (RefusedException e) {
                         if (e.status() != PRECONDITION_FAILED || attempt == ATTEMPTS) {
@@ -173,7 +174,7 @@ abstract sealed class UserTask implements Callable<Integer> {
                 return edited(user);
             } catch (Failure impossible) {
                 try {
-                    client.document("PUT", target(), TAG_OF_NO_USER, user.toJson());
+                    ToolClient.of(client).document("PUT", target(), TAG_OF_NO_USER, user.toJson());
                 } catch (RefusedException e) {
                     impossible.addSuppressed(e);
                 }
@@ -195,7 +196,7 @@ abstract sealed class UserTask implements Callable<Integer> {
         @Override
         void act() throws IOException {
             for (UserStatus user : run(client -> UserStatus.parseAll(
-                    client.document("GET", USERS, null, null).text()))) {
+                    ToolClient.of(client).document("GET", USERS, null, null).text()))) {
                 String expiry = user.secrets().stream()
                         .map(UserStatus.Secret::expires)
                         .filter(Objects::nonNull)
@@ -223,8 +224,8 @@ abstract sealed class UserTask implements Callable<Integer> {
 
         @Override
         void act() throws IOException {
-            UserStatus user = run(client ->
-                    UserStatus.parse(client.document("GET", path(), null, null).text()));
+            UserStatus user = run(client -> UserStatus.parse(
+                    ToolClient.of(client).document("GET", path(), null, null).text()));
             console.println(name + ": " + RightWords.of(user.settings()));
             for (UserStatus.Secret secret : user.secrets()) {
                 console.println("  secret " + secret.id() + ", created " + secret.created()
@@ -274,11 +275,12 @@ abstract sealed class UserTask implements Callable<Integer> {
             rights.check(console);
             printSecret(run(client -> {
                 try {
-                    client.document(
-                            "PUT",
-                            path(),
-                            VarveClient.ABSENT,
-                            user(false, rights.rights()).toJson());
+                    ToolClient.of(client)
+                            .document(
+                                    "PUT",
+                                    path(),
+                                    ToolClient.ABSENT,
+                                    user(false, rights.rights()).toJson());
                 } catch (OutcomeUnknownException e) {
                     requireSaved(e);
                 } catch (RefusedException e) {
@@ -396,7 +398,7 @@ abstract sealed class UserTask implements Callable<Integer> {
                 throw new Usage("--expires is for a new secret, and cannot be used with --remove.");
             } else {
                 String secret = path() + "/secrets/" + RequestTarget.encode(id.getBytes(StandardCharsets.UTF_8));
-                run(client -> client.document("DELETE", target(secret), null, null));
+                run(client -> ToolClient.of(client).document("DELETE", target(secret), null, null));
                 console.println("The secret " + id + " of " + name + " was removed.");
             }
         }
@@ -440,7 +442,7 @@ abstract sealed class UserTask implements Callable<Integer> {
 
         @Override
         void act() throws IOException {
-            run(client -> client.document("DELETE", target(), null, null));
+            run(client -> ToolClient.of(client).document("DELETE", target(), null, null));
             console.println("The user " + name + " was removed.");
         }
     }

@@ -3,6 +3,7 @@ package dev.varve.cli.user;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.UserStatus;
 import java.io.IOException;
@@ -26,8 +27,9 @@ public final class WhoamiCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         try (VarveClient client = connection.connect()) {
-            UserStatus user = UserStatus.parse(
-                    client.document("GET", "/v1/whoami", null, null).text());
+            UserStatus user = UserStatus.parse(ToolClient.of(client)
+                    .document("GET", "/v1/whoami", null, null)
+                    .text());
             console.println(user.name() + ": " + RightWords.of(user.settings()));
         }
         return ExitCode.OK;

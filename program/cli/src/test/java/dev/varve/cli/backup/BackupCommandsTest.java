@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
 import dev.varve.client.PutOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.BackupOverview;
@@ -82,7 +83,8 @@ class BackupCommandsTest {
         assertThat(shell.err()).isEqualTo("Created the repository " + repository + ".\n");
         put("second");
         String name = output("create", "-o", "json").replaceFirst("(?s)^\\{\"name\":\"([^\"]+)\".*}\n$", "$1");
-        assertThat(client.page("/metrics").text()).containsPattern("(?m)^varve_backup_timestamp_seconds [1-9]");
+        assertThat(ToolClient.of(client).page("/metrics").text())
+                .containsPattern("(?m)^varve_backup_timestamp_seconds [1-9]");
 
         assertThat(output("list")).contains("2 backups", "never verified", name, "one moment", "o....");
         assertThat(output("verify")).endsWith("Nothing is damaged or missing.\n");
@@ -124,7 +126,8 @@ class BackupCommandsTest {
     }
 
     private BackupProgress progress() {
-        return BackupProgress.parse(client.page("/v1/backup/status").text());
+        return BackupProgress.parse(
+                ToolClient.of(client).page("/v1/backup/status").text());
     }
 
     @Test
@@ -267,11 +270,11 @@ class BackupCommandsTest {
     }
 
     private RepositoryStatus.Drill reportedDrill() {
-        return Objects.requireNonNull(
-                BackupOverview.parse(client.page("/v1/backup/status").text())
-                        .repositories()
-                        .getFirst()
-                        .drill());
+        return Objects.requireNonNull(BackupOverview.parse(
+                        ToolClient.of(client).page("/v1/backup/status").text())
+                .repositories()
+                .getFirst()
+                .drill());
     }
 
     @Test

@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.http.options.ClusterSettings;
 import dev.varve.http.options.ServerOptions;
@@ -501,8 +502,9 @@ class MergeTest {
         try (Server small = new Server("small", StoreOptions.defaults().withMaxBatchBytes(64 << 10));
                 VarveClient admin = VarveClient.connect(small.url)) {
             small.call("RPUSH big:list live");
-            admin.document("PUT", "/v1/users/app", null, "{\"rights\":[{\"write\":\"big:\"}]}");
-            String secret = admin.document("POST", "/v1/users/app/secrets", null, null)
+            ToolClient.of(admin).document("PUT", "/v1/users/app", null, "{\"rights\":[{\"write\":\"big:\"}]}");
+            String secret = ToolClient.of(admin)
+                    .document("POST", "/v1/users/app/secrets", null, null)
                     .text()
                     .replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
             shell.environment.put("VARVE_SECRET", secret);

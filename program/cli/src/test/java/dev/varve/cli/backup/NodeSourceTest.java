@@ -17,6 +17,7 @@ import dev.varve.backup.source.UnavailableException;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Usage;
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.NewSecret;
@@ -126,8 +127,9 @@ class NodeSourceTest {
     }
 
     private static String addUser(VarveClient client, String name, String rights) {
-        client.document("PUT", "/v1/users/" + name, null, "{\"rights\":[" + rights + "]}");
-        return NewSecret.parse(client.document("POST", "/v1/users/" + name + "/secrets", null, null)
+        ToolClient.of(client).document("PUT", "/v1/users/" + name, null, "{\"rights\":[" + rights + "]}");
+        return NewSecret.parse(ToolClient.of(client)
+                        .document("POST", "/v1/users/" + name + "/secrets", null, null)
                         .text())
                 .secret();
     }
@@ -139,7 +141,7 @@ class NodeSourceTest {
                 VarveClient admin = VarveClient.connect(
                         url(server.httpAddress()),
                         ClientOptions.defaults().withSecret(addUser(open, "root", "{\"admin\":true}")))) {
-            admin.document("PUT", "/v1/users/anonymous", null, "{\"rights\":[]}");
+            ToolClient.of(admin).document("PUT", "/v1/users/anonymous", null, "{\"rights\":[]}");
             Path file = directory.resolve("secret");
             Files.writeString(file, addUser(admin, "half", "{\"read\":\"app/\"},{\"monitor\":true}"));
             try (BackupSource node =
@@ -148,7 +150,7 @@ class NodeSourceTest {
                         .isInstanceOf(BackupException.class)
                         .hasMessageContaining("--read \"\" --monitor");
 
-                admin.change("DELETE", "/v1/users/half");
+                ToolClient.of(admin).change("DELETE", "/v1/users/half");
                 assertThatThrownBy(() -> node.log(0))
                         .isInstanceOf(BackupException.class)
                         .hasMessageContaining("--secret-file");

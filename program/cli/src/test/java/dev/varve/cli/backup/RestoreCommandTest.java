@@ -18,6 +18,7 @@ import dev.varve.client.Entry;
 import dev.varve.client.PutOptions;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import dev.varve.http.options.ServerOptions;
@@ -84,8 +85,9 @@ class RestoreCommandTest {
         }
 
         String addUser(String name, String right) {
-            client.document("PUT", "/v1/users/" + name, null, "{\"rights\":[" + right + "]}");
-            return client.document("POST", "/v1/users/" + name + "/secrets", null, null)
+            ToolClient.of(client).document("PUT", "/v1/users/" + name, null, "{\"rights\":[" + right + "]}");
+            return ToolClient.of(client)
+                    .document("POST", "/v1/users/" + name + "/secrets", null, null)
                     .text()
                     .replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
         }
@@ -122,7 +124,7 @@ class RestoreCommandTest {
             }
             old.client().write(batch);
             appSecret = old.addUser("app", "{\"write\":\"o/\"}");
-            old.client().document("PUT", "/v1/users/anonymous?force=true", null, "{\"rights\":[]}");
+            ToolClient.of(old.client()).document("PUT", "/v1/users/anonymous?force=true", null, "{\"rights\":[]}");
         }
         repository = shared.resolve("repository").toString();
         Shell shell = new Shell();
@@ -200,8 +202,9 @@ class RestoreCommandTest {
             assertThat(shell.run("backup", "create", own, "--url", server.url(), "-o", "raw"))
                     .isZero();
             first = shell.out().strip();
-            server.client().document("DELETE", "/v1/users/bob", null, null);
-            server.client().document("DELETE", "/v1/users/app/secrets/" + leaked.substring(4, 12), null, null);
+            ToolClient.of(server.client()).document("DELETE", "/v1/users/bob", null, null);
+            ToolClient.of(server.client())
+                    .document("DELETE", "/v1/users/app/secrets/" + leaked.substring(4, 12), null, null);
             replacement = server.addUser("app", "{\"read\":\"o/\"}");
             server.addUser("later", "{\"admin\":true}");
             assertThat(shell.run("backup", "create", own, "--url", server.url()))
@@ -253,10 +256,10 @@ class RestoreCommandTest {
         try (Server server = Server.start(options);
                 VarveClient ann = VarveClient.connect(
                         server.url(), ClientOptions.defaults().withSecret(secret))) {
-            while (ann.page("/v1/users/ann").status() != 200) {
+            while (ToolClient.of(ann).page("/v1/users/ann").status() != 200) {
                 LockSupport.parkNanos(10_000_000);
             }
-            assertThat(ann.page("/v1/users/app").status()).isEqualTo(404);
+            assertThat(ToolClient.of(ann).page("/v1/users/app").status()).isEqualTo(404);
         }
     }
 

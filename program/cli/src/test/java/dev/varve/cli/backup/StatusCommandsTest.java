@@ -13,6 +13,7 @@ import dev.varve.backup.source.BackupStatus;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.protocol.BackupOverview;
@@ -173,8 +174,8 @@ class StatusCommandsTest {
     void aDeleteItsUndoAndARestoreAreEvents() {
         output("backup", "create", repository);
         try (VarveClient client = VarveClient.connect(url)) {
-            client.document("DELETE", "/v1/keys?prefix=app/%1B", null, null);
-            client.document("DELETE", "/v1/keys?prefix=app/", null, null);
+            ToolClient.of(client).document("DELETE", "/v1/keys?prefix=app/%1B", null, null);
+            ToolClient.of(client).document("DELETE", "/v1/keys?prefix=app/", null, null);
         }
         output("restore", repository, "--prefix", "app/", "--into", url, "--yes");
         assertThat(output("events"))

@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.http.options.ServerOptions;
 import dev.varve.server.VarveServer;
@@ -54,10 +55,12 @@ class AuditTest {
                         ServerOptions.builder(directory).http("127.0.0.1", 0).build());
                 VarveClient client = VarveClient.connect(
                         "http://127.0.0.1:" + server.httpAddress().getPort())) {
-            client.document("PUT", "/v1/users/anonymous?force=true", null, "{\"rights\":[]}");
+            ToolClient.of(client).document("PUT", "/v1/users/anonymous?force=true", null, "{\"rights\":[]}");
             IntStream.range(0, refusals)
                     .parallel()
-                    .forEach(i -> assertThat(client.page("/metrics").status()).isEqualTo(401));
+                    .forEach(i -> assertThat(
+                                    ToolClient.of(client).page("/metrics").status())
+                            .isEqualTo(401));
         } finally {
             logger.detachAppender(log);
         }
@@ -90,11 +93,12 @@ class AuditTest {
             String url = "http://127.0.0.1:" + address.getPort();
             String secret;
             try (VarveClient client = VarveClient.connect(url)) {
-                client.document("PUT", "/v1/users/ann", null, "{\"rights\":[{\"admin\":true}]}");
-                secret = client.document("POST", "/v1/users/ann/secrets", null, null)
+                ToolClient.of(client).document("PUT", "/v1/users/ann", null, "{\"rights\":[{\"admin\":true}]}");
+                secret = ToolClient.of(client)
+                        .document("POST", "/v1/users/ann/secrets", null, null)
                         .text()
                         .replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1");
-                client.document("PUT", "/v1/users/anonymous", null, "{\"rights\":[]}");
+                ToolClient.of(client).document("PUT", "/v1/users/anonymous", null, "{\"rights\":[]}");
             }
             List<Thread> flood = new ArrayList<>();
             long begun = System.nanoTime();

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.ClientOptions;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.http.options.ClusterSettings;
@@ -132,7 +133,7 @@ class ChangeToTlsTest {
     }
 
     private static boolean isWhole(VarveClient client) {
-        VarveClient.Page page = client.page("/v1/cluster");
+        ToolClient.Page page = ToolClient.of(client).page("/v1/cluster");
         return page.status() == 200 && !page.text().contains("\"reachable\":false");
     }
 
@@ -213,7 +214,7 @@ class ChangeToTlsTest {
         }
         assertThat(failures).isEmpty();
         try (VarveClient late = VarveClient.connect(urls("http"))) {
-            assertThat(late.page("/livez").text()).contains("tls-required");
+            assertThat(ToolClient.of(late).page("/livez").text()).contains("tls-required");
         }
     }
 }

@@ -7,6 +7,7 @@ import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.client.WriteBatch;
@@ -97,7 +98,9 @@ public final class StoredKeys {
                 throw e;
             }
             isRestricted = true;
-            return range.keysOnly() ? client.readableEntriesWithTypes(range) : client.readableEntriesWithItems(range);
+            return range.keysOnly()
+                    ? ToolClient.of(client).readableEntriesWithTypes(range)
+                    : ToolClient.of(client).readableEntriesWithItems(range);
         }
     }
 

@@ -7,6 +7,7 @@ import dev.varve.client.Keys;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.redis.StringItem;
@@ -93,7 +94,8 @@ public final class Exporter {
     private boolean run(RangeQuery range, Sink sink, boolean mixesMoments) throws IOException {
         RangeQuery rest = range;
         while (true) {
-            try (RangeReader reader = stale ? client.staleEntriesWithItems(rest) : client.entriesWithItems(rest)) {
+            try (RangeReader reader =
+                    stale ? ToolClient.of(client).staleEntriesWithItems(rest) : client.entriesWithItems(rest)) {
                 if (revision != null && !revision.equals(reader.revision())) {
                     if (!mixesMoments) {
                         outage.answered();

@@ -2,7 +2,7 @@ package dev.varve.transfer.follow;
 
 import dev.varve.client.Keys;
 import dev.varve.client.RangeQuery;
-import dev.varve.client.VarveClient;
+import dev.varve.client.ToolClient;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.Routes;
 import dev.varve.transfer.TransferException;
@@ -21,7 +21,7 @@ record Caches(List<QuotaList.Item> quotas, boolean isComplete) {
     private static final int NOT_FOUND = 404;
 
     static Caches in(Scope scope, Target target) {
-        VarveClient.Page page = target.request(server -> server.page(Routes.QUOTAS));
+        ToolClient.Page page = target.request(server -> ToolClient.of(server).page(Routes.QUOTAS));
         if (page.status() != OK) {
             return new Caches(List.of(), page.status() == NOT_FOUND);
         }

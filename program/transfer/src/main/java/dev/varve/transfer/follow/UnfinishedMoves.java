@@ -7,6 +7,7 @@ import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.sequencer.operations.Numbers;
@@ -46,7 +47,7 @@ public final class UnfinishedMoves {
         UnfinishedMoves moves = new UnfinishedMoves();
         moves.read(() -> client.entriesWithTypes(STATE), outage);
         if (moves.isRestricted) {
-            moves.read(() -> client.readableEntriesWithTypes(STATE), outage);
+            moves.read(() -> ToolClient.of(client).readableEntriesWithTypes(STATE), outage);
         }
         return moves;
     }
@@ -54,7 +55,7 @@ public final class UnfinishedMoves {
     /** Reads what the server itself has, also without a leader. */
     public static UnfinishedMoves stale(VarveClient client, Outage outage) {
         UnfinishedMoves moves = new UnfinishedMoves();
-        moves.read(() -> client.staleEntriesWithTypes(STATE), outage);
+        moves.read(() -> ToolClient.of(client).staleEntriesWithTypes(STATE), outage);
         return moves;
     }
 

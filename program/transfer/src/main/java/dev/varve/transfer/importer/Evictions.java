@@ -1,6 +1,7 @@
 package dev.varve.transfer.importer;
 
 import dev.varve.client.Keys;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.QuotaList;
@@ -32,7 +33,7 @@ public final class Evictions {
     private List<QuotaList.Item> quotas() {
         while (true) {
             try {
-                VarveClient.Page page = client.page(Routes.QUOTAS);
+                ToolClient.Page page = ToolClient.of(client).page(Routes.QUOTAS);
                 outage.answered();
                 return page.status() != OK
                         ? List.of()

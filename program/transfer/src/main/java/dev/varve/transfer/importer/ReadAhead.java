@@ -7,6 +7,7 @@ import dev.varve.client.Entry;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.transfer.summary.KeySummary;
@@ -154,7 +155,7 @@ final class ReadAhead {
     @GuardedBy("lock")
     private boolean read(RangeQuery range, List<KeySummary> page) {
         Summarizer summarizer = new Summarizer(clock, page::add);
-        try (RangeReader reader = client.readableEntriesWithItems(range)) {
+        try (RangeReader reader = ToolClient.of(client).readableEntriesWithItems(range)) {
             for (Listed listed = reader.nextListed(); listed != null; listed = reader.nextListed()) {
                 budgetBytes -= listed.key().length + KEY_BYTES;
                 switch (listed) {

@@ -1,5 +1,6 @@
 package dev.varve.transfer.redis;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.RespStatus;
@@ -32,7 +33,7 @@ public record OwnStore(VarveClient client, String url, Outage outage) {
     private String incarnation() {
         while (true) {
             try {
-                VarveClient.Page page = client.page(Routes.RESP);
+                ToolClient.Page page = ToolClient.of(client).page(Routes.RESP);
                 if (page.status() == OK) {
                     outage.answered();
                     return RespStatus.parse(page.text()).incarnation();

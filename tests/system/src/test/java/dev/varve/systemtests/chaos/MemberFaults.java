@@ -1,5 +1,6 @@
 package dev.varve.systemtests.chaos;
 
+import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.systemtests.ClusterProcesses;
@@ -81,7 +82,7 @@ final class MemberFaults {
     /** Asks for a change; what comes of it is seen in what the clients see. */
     private String ask(String node, String method, String target) {
         try (VarveClient client = cluster.node(node).client()) {
-            client.change(method, target);
+            ToolClient.of(client).change(method, target);
             return "";
         } catch (VarveException refused) {
             return refused.getMessage() + "; ";
