@@ -35,9 +35,11 @@
     <module>features/insight</module>
     <module>features/quotas</module>
     <module>libraries/protocol</module>
+    <module>libraries/database</module>
     <module>libraries/client</module>
     <module>libraries/embedded</module>
     <module>libraries/examples</module>
+    <module>libraries/tests</module>
     <module>program/server</module>
     <module>program/cli</module>
     <module>program/transfer</module>
@@ -46,7 +48,7 @@
   </modules>
 
   <properties>
-    <!-- The oldest Java that builds and runs Varve, and the oldest that runs `client` and `protocol`. -->
+    <!-- The oldest Java that builds and runs Varve, and the oldest that runs `client` and its parts. -->
     <varve.jdk>25</varve.jdk>
     <varve.client.jdk>21</varve.client.jdk>
     <maven.compiler.release>${varve.jdk}</maven.compiler.release>
@@ -211,7 +213,17 @@
       </dependency>
       <dependency>
         <groupId>dev.varve</groupId>
+        <artifactId>varve-database</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
         <artifactId>varve-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-examples</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -326,6 +338,11 @@
       <dependency>
         <groupId>tools.jackson.core</groupId>
         <artifactId>jackson-core</artifactId>
+        <version>${jackson.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>tools.jackson.core</groupId>
+        <artifactId>jackson-databind</artifactId>
         <version>${jackson.version}</version>
       </dependency>
       <dependency>

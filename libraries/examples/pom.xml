@@ -11,12 +11,20 @@
 
   <artifactId>varve-examples</artifactId>
   <name>Varve: Examples</name>
-  <description>The embedded store in use.</description>
+  <description>The libraries in use.</description>
 
   <dependencies>
     <dependency>
       <groupId>dev.varve</groupId>
       <artifactId>varve-embedded</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.varve</groupId>
+      <artifactId>varve-client</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
     </dependency>
   </dependencies>
 </project>

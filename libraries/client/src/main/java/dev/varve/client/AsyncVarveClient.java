@@ -3,6 +3,8 @@ package dev.varve.client;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -79,9 +81,19 @@ public final class AsyncVarveClient {
         return start(() -> client.delete(key, revision));
     }
 
-    /** Does what {@link VarveClient#increment} does. */
+    /** Does what {@link VarveClient#increment(byte[], long)} does. */
     public CompletableFuture<Long> increment(byte[] key, long by) {
         return start(() -> client.increment(key, by));
+    }
+
+    /** Does what {@link VarveClient#increment(byte[], long, Duration)} does. */
+    public CompletableFuture<Long> increment(byte[] key, long by, @Nullable Duration ttl) {
+        return start(() -> client.increment(key, by, ttl));
+    }
+
+    /** Does what {@link VarveClient#read(List, List)} does. */
+    public CompletableFuture<ReadResult> read(List<byte[]> keys, List<RangeQuery> ranges) {
+        return start(() -> client.read(keys, ranges));
     }
 
     /** Does what {@link VarveClient#write} does. */

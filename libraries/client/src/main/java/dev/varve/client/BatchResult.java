@@ -10,7 +10,7 @@ import tools.jackson.core.ObjectReadContext;
 /**
  * The result of a {@link WriteBatch}.
  *
- * @param revision the revision of the write, which all its keys now have
+ * @param revision the revision of the write, which all its keys now have; empty if nothing was written
  * @param counters the new values of the incremented counters, in the order of the batch
  */
 public record BatchResult(String revision, List<Long> counters) {

@@ -32,6 +32,11 @@ record Call(
         return new Call("GET", target, BodyPublishers.noBody(), false, null, Map.of(), null, null);
     }
 
+    /** A {@code POST} that changes nothing. */
+    static Call query(String target, byte[] body) {
+        return new Call("POST", target, BodyPublishers.ofByteArray(body), false, null, Map.of(), null, null);
+    }
+
     /** A request that changes something. */
     static Call change(String method, String target, byte @Nullable [] body) {
         BodyPublisher publisher = body == null ? BodyPublishers.noBody() : BodyPublishers.ofByteArray(body);

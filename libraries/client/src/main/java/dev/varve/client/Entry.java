@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param value the value, possibly empty
  * @param ttl the time after which the key expires; null if it does not expire, or if this is not known
  * @param revision identifies the write that stored the value, for the condition of a later write; null if it is not
- *     known, as in a range
+ *     known, as in a range without revisions
  * @param type {@code string}; or {@code hash}, {@code set}, {@code list}, {@code zset} or {@code stream} for a
  *     collection in a range
  */

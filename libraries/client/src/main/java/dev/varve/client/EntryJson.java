@@ -41,7 +41,10 @@ public final class EntryJson {
             .rootValueSeparator("")
             .build();
 
-    private static final String TTL = "ttl";
+    static final String TTL = "ttl";
+
+    /** The time to live of a put that keeps the expiry of its key. */
+    static final String KEEP = "keep";
 
     private EntryJson() {}
 

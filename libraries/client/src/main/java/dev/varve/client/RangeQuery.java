@@ -84,6 +84,21 @@ public record RangeQuery(
         return new RangeQuery(start, end, after, limit, reverse, true);
     }
 
+    /** Returns the lowest key above the range, or null if there is none. */
+    byte @Nullable [] exclusiveEnd() {
+        if (!Arrays.equals(end, endOf(start)) && !Arrays.equals(end, endOf(new byte[0]))) {
+            return Arrays.copyOf(end, end.length + 1);
+        }
+        for (int last = end.length - END_BYTES - 1; last >= 0; last--) {
+            if (end[last] != (byte) 0xFF) {
+                byte[] above = Arrays.copyOf(end, last + 1);
+                above[last]++;
+                return above;
+            }
+        }
+        return null;
+    }
+
     /** Returns the path and query of the request to {@code /v1/keys}, where the end is exclusive. */
     RequestTarget keysTarget() {
         RequestTarget keys = new RequestTarget(Routes.KEYS);
@@ -92,8 +107,7 @@ public record RangeQuery(
         } else if (Arrays.equals(end, endOf(new byte[0]))) { // This route needs no end.
             keys = keys.with(QueryParameters.START, Arrays.equals(start, first()) ? null : start);
         } else {
-            keys = keys.with(QueryParameters.START, start)
-                    .with(QueryParameters.END, Arrays.copyOf(end, end.length + 1));
+            keys = keys.with(QueryParameters.START, start).with(QueryParameters.END, exclusiveEnd());
         }
         return keys.with(QueryParameters.AFTER, after)
                 .with(QueryParameters.LIMIT, limit > 0 ? Long.toString(limit) : null)

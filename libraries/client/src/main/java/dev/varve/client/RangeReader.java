@@ -39,6 +39,9 @@ public final class RangeReader implements AutoCloseable {
 
     private @Nullable Instant expires;
 
+    /** The revision of the last key, if the range has revisions. */
+    private @Nullable String keyRevision;
+
     private boolean begun;
     /** Whether the array is a member of an object. */
     private boolean inObject;
@@ -88,7 +91,7 @@ public final class RangeReader implements AutoCloseable {
             if (listed instanceof Entry entry) {
                 return entry;
             } else if (listed instanceof CollectionInfo info && !info.type().equals(Entry.STRING)) {
-                return new Entry(info.key(), new byte[0], info.ttl(), null, info.type());
+                return new Entry(info.key(), new byte[0], info.ttl(), keyRevision, info.type());
             }
         }
         return null;
@@ -115,7 +118,11 @@ public final class RangeReader implements AutoCloseable {
                 return null;
             }
             expires = null;
-            Listed listed = EntryJson.readListed(parser, keysOnly, this::readsExpires);
+            keyRevision = null;
+            Listed listed = EntryJson.readListed(parser, keysOnly, this::readsOther);
+            if (keyRevision != null && listed instanceof Entry entry) {
+                listed = new Entry(entry.key(), entry.value(), entry.ttl(), keyRevision);
+            }
             expect(parser.currentToken(), JsonToken.END_OBJECT);
             if (!(listed instanceof CollectionPart part)) {
                 lastKey = listed.key();
@@ -130,11 +137,14 @@ public final class RangeReader implements AutoCloseable {
         }
     }
 
-    private boolean readsExpires(String name) {
-        if (!name.equals(KeysJson.EXPIRES)) {
-            return false;
+    private boolean readsOther(String name) {
+        switch (name) {
+            case KeysJson.EXPIRES -> expires = Instant.parse(parser.getString());
+            case "revision" -> keyRevision = parser.getString();
+            default -> {
+                return false;
+            }
         }
-        expires = Instant.parse(parser.getString());
         return true;
     }
 

@@ -2,6 +2,7 @@ package dev.varve.client;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.database.Database;
 import dev.varve.protocol.Headers;
 import dev.varve.protocol.KeysJson;
 import dev.varve.protocol.QueryParameters;
@@ -71,6 +72,11 @@ public final class VarveClient implements AutoCloseable {
     /** Returns the same calls in a form that does not block. */
     public AsyncVarveClient async() {
         return new AsyncVarveClient(this, transport);
+    }
+
+    /** Returns tables, transactions and locks on this client. They need servers of 0.7.0 or later. */
+    public Database database() {
+        return new ClientBackend(this).database();
     }
 
     // ---- One key ----
@@ -190,10 +196,13 @@ public final class VarveClient implements AutoCloseable {
     }
 
     private static String putTarget(byte[] key, PutOptions options) {
-        Duration ttl = options.ttl();
         return new RequestTarget(target(Routes.KEY, key))
-                .with(QueryParameters.TTL, ttl == null ? null : EntryJson.ttlText(ttl))
+                .with(QueryParameters.TTL, options.keepsTtl() ? EntryJson.KEEP : ttlText(options.ttl()))
                 .text();
+    }
+
+    private static @Nullable String ttlText(@Nullable Duration ttl) {
+        return ttl == null ? null : EntryJson.ttlText(ttl);
     }
 
     private String put(Call call, PutOptions options) {
@@ -227,8 +236,14 @@ public final class VarveClient implements AutoCloseable {
      * @throws RefusedException with status 409 if the value or the result is not a number of 64 bits
      */
     public long increment(byte[] key, long by) {
-        RequestTarget target =
-                new RequestTarget(target(Routes.INCREMENT, key)).with(QueryParameters.BY, Long.toString(by));
+        return increment(key, by, null);
+    }
+
+    /** Like {@link #increment(byte[], long)}. If this creates the key, it expires after a time, or never for null. */
+    public long increment(byte[] key, long by, @Nullable Duration ttl) {
+        RequestTarget target = new RequestTarget(target(Routes.INCREMENT, key))
+                .with(QueryParameters.BY, Long.toString(by))
+                .with(QueryParameters.TTL, ttlText(ttl));
         String answer = transport
                 .write(Call.change("POST", target.text(), null), BodyHandlers.ofString(StandardCharsets.UTF_8))
                 .body()
@@ -242,6 +257,26 @@ public final class VarveClient implements AutoCloseable {
 
     // ---- Several keys ----
 
+    /** Reads up to 10,000 keys and 1,000 ranges at one moment, into memory. Give each long range a limit. */
+    public ReadResult read(List<byte[]> keys, List<RangeQuery> ranges) {
+        ReadRequest request = new ReadRequest(keys);
+        for (RangeQuery range : ranges) {
+            request.range(
+                    range.start(),
+                    range.exclusiveEnd(),
+                    range.after(),
+                    range.limit(),
+                    range.reverse(),
+                    range.keysOnly());
+        }
+        return read(request);
+    }
+
+    ReadResult read(ReadRequest request) {
+        Call call = Call.query(Routes.V1_READ, request.json());
+        return ReadResult.parse(transport.send(call, BodyHandlers.ofByteArray()).body(), request);
+    }
+
     /**
      * Makes several changes atomically, if their conditions hold. The server cannot recognise the repetition of a batch
      * with more than 16 increments. Such a batch is never sent again after a lost response, and fails with an
@@ -250,8 +285,10 @@ public final class VarveClient implements AutoCloseable {
      * @throws ConditionFailedException if a condition does not hold. Nothing was changed
      */
     public BatchResult write(WriteBatch batch) {
-        Call call = Call.change("POST", Routes.BATCH, batch.json());
-        Transport.Answer<byte[]> answer = batch.isRepeatable()
+        Call call = batch.hasChanges()
+                ? Call.change("POST", Routes.BATCH, batch.json())
+                : Call.query(Routes.BATCH, batch.json());
+        Transport.Answer<byte[]> answer = call.write() && batch.isRepeatable()
                 ? transport.write(call, BodyHandlers.ofByteArray())
                 : transport.send(call, BodyHandlers.ofByteArray());
         return BatchResult.parse(answer.body());
@@ -309,6 +346,11 @@ public final class VarveClient implements AutoCloseable {
      */
     public RangeReader entries(RangeQuery range) {
         return entries(range, null);
+    }
+
+    /** Like {@link #entries}, and each entry has its {@linkplain Entry#revision revision}. */
+    public RangeReader entriesWithRevisions(RangeQuery range) {
+        return entriesWith(QueryParameters.REVISIONS, range, null);
     }
 
     /**
@@ -399,6 +441,11 @@ public final class VarveClient implements AutoCloseable {
      */
     public Watch watch(byte[] prefix, @Nullable String after) {
         return new Watch(transport, prefix, after).start();
+    }
+
+    /** Like {@link #watch}, for one key. */
+    public Watch watchKey(byte[] key, @Nullable String after) {
+        return new Watch(transport, new byte[0], after).ofKey(key).start();
     }
 
     /** Does the same as {@link #watch}. */

@@ -78,6 +78,12 @@ public final class Watch implements AutoCloseable {
                 .with(QueryParameters.TYPES, "true"); // Not the default in 0.6.0.
     }
 
+    /** Follows only one key. The prefix must be empty. */
+    Watch ofKey(byte[] key) {
+        target = target.with(QueryParameters.KEY, Keys.require(key));
+        return this;
+    }
+
     Watch withSizes() {
         target = target.with(QueryParameters.LARGE, "size");
         return this;

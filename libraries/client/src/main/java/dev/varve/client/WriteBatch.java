@@ -15,8 +15,9 @@ import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.ObjectWriteContext;
 
 /**
- * Changes that {@link VarveClient#write} makes atomically: all of them if every condition holds, otherwise none. Each
- * key can be changed once. The arrays are not copied. For one thread at a time.
+ * Changes that {@link VarveClient#write} makes atomically: all of them if every condition holds, otherwise none. They
+ * apply in their order. A batch without changes only checks its conditions. The arrays are not copied. For one thread
+ * at a time.
  *
  * {@snippet class=dev.varve.client.ManualExamples region=move :
  * WriteBatch move = new WriteBatch().ifRevision(from, entry.revision());
@@ -54,7 +55,35 @@ public final class WriteBatch {
         return require(key, json -> EntryJson.writeShort(json, EntriesJson.VALUE, value));
     }
 
-    /** Stores a value. */
+    /**
+     * Requires that the key was not put or deleted after a read, and has not expired. It need not exist. The condition
+     * may also fail if the revision is too old to tell.
+     *
+     * @param revision that of a read of the key, such as {@link ReadResult#revision}
+     */
+    public WriteBatch ifUnchanged(byte[] key, String revision) {
+        return require(key, unchangedSince(revision));
+    }
+
+    /** Like {@link #ifUnchanged}, for all keys with a prefix. An empty prefix means all keys. */
+    public WriteBatch ifPrefixUnchanged(byte[] prefix, String revision) {
+        requireNonNull(prefix, "prefix");
+        conditions.add(unchangedSince(revision).andThen(json -> EntryJson.writeShort(json, "prefix", prefix)));
+        return this;
+    }
+
+    /** Like {@link #ifUnchanged}, for all keys from {@code start}, inclusive, to {@code end}, exclusive. */
+    public WriteBatch ifRangeUnchanged(byte[] start, byte[] end, String revision) {
+        conditions.add(bounds(start, end).andThen(unchangedSince(revision)));
+        return this;
+    }
+
+    private static Consumer<JsonGenerator> unchangedSince(String revision) {
+        requireNonNull(revision, "revision");
+        return json -> json.writeStringProperty("unchangedSince", revision);
+    }
+
+    /** Stores a value. The key does not expire afterwards. */
     public WriteBatch put(byte[] key, byte[] value) {
         return put(key, value, null);
     }
@@ -66,6 +95,23 @@ public final class WriteBatch {
             EntryJson.writeShort(json, EntriesJson.VALUE, value);
             EntryJson.writeTtl(json, ttl);
         });
+    }
+
+    /** Stores a value, and keeps the expiry of the key. */
+    public WriteBatch putKeepingTtl(byte[] key, byte[] value) {
+        requireNonNull(value, "value");
+        return change("put", key, json -> {
+            EntryJson.writeShort(json, EntriesJson.VALUE, value);
+            json.writeStringProperty(EntryJson.TTL, EntryJson.KEEP);
+        });
+    }
+
+    /** Lets a key expire after a time, or never for null. Does nothing if the key does not exist. */
+    public WriteBatch expire(byte[] key, @Nullable Duration ttl) {
+        return change(
+                "expire",
+                key,
+                json -> json.writeStringProperty(EntryJson.TTL, ttl == null ? null : EntryJson.ttlText(ttl)));
     }
 
     /**
@@ -121,8 +167,16 @@ public final class WriteBatch {
 
     /** Adds to a counter. A missing key counts as 0. {@link BatchResult#counters} has the new value. */
     public WriteBatch increment(byte[] key, long by) {
+        return increment(key, by, null);
+    }
+
+    /** Like {@link #increment(byte[], long)}. If this creates the key, it expires after a time, or never for null. */
+    public WriteBatch increment(byte[] key, long by, @Nullable Duration ttl) {
         increments++;
-        return change("increment", key, json -> json.writeStringProperty("by", Long.toString(by)));
+        return change("increment", key, json -> {
+            json.writeStringProperty("by", Long.toString(by));
+            EntryJson.writeTtl(json, ttl);
+        });
     }
 
     /** Deletes all keys that start with the prefix, as {@link VarveClient#deletePrefix} does. */
@@ -139,12 +193,16 @@ public final class WriteBatch {
 
     /** Deletes all keys from {@code start}, inclusive, to {@code end}, exclusive. */
     public WriteBatch deleteRange(byte[] start, byte[] end) {
+        return change("deleteRange", bounds(start, end));
+    }
+
+    private static Consumer<JsonGenerator> bounds(byte[] start, byte[] end) {
         Keys.require(start);
         Keys.require(end);
-        return change("deleteRange", json -> {
+        return json -> {
             EntryJson.writeShort(json, "start", start);
             EntryJson.writeShort(json, "end", end);
-        });
+        };
     }
 
     private WriteBatch require(byte[] key, Consumer<JsonGenerator> demand) {
@@ -174,6 +232,10 @@ public final class WriteBatch {
         return this;
     }
 
+    boolean hasChanges() {
+        return !changes.isEmpty();
+    }
+
     /** Returns whether the server can recognise a repetition. */
     boolean isRepeatable() {
         return increments <= INCREMENTS_REPEATABLE;
@@ -181,8 +243,8 @@ public final class WriteBatch {
 
     /** Returns the body of the request. */
     byte[] json() {
-        if (changes.isEmpty()) {
-            throw new IllegalArgumentException("the batch has no changes");
+        if (changes.isEmpty() && conditions.isEmpty()) {
+            throw new IllegalArgumentException("the batch has no changes and no conditions");
         }
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         try (JsonGenerator json = EntryJson.FACTORY.createGenerator(ObjectWriteContext.empty(), out)) {

@@ -55,7 +55,8 @@ final class ManualExamples {
         Entry entry = client.getEntry(key);
         if (entry != null) {
             try {
-                client.put(key, changed(entry.value()), PutOptions.onlyIfRevision(entry.revision()));
+                PutOptions options = PutOptions.onlyIfRevision(entry.revision()).keepingTtl();
+                client.put(key, changed(entry.value()), options);
             } catch (ConditionFailedException e) {
                 // Another client was first. Read the entry again.
             }

@@ -153,8 +153,8 @@ class WriteBatchTest {
     }
 
     @Test
-    void aBatchWithoutChangesOrWithAnEmptyKeyIsRefused() {
-        assertThatThrownBy(() -> new WriteBatch().ifAbsent(BINARY).json()).isInstanceOf(IllegalArgumentException.class);
+    void anEmptyBatchOrAnEmptyKeyIsRefused() {
+        assertThatThrownBy(() -> new WriteBatch().json()).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> new WriteBatch().delete(new byte[0])).isInstanceOf(IllegalArgumentException.class);
     }
 

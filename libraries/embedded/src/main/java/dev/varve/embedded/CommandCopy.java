@@ -84,7 +84,8 @@ final class CommandCopy {
     private Operation copy(Operation operation) {
         return switch (operation) {
             case Operation.Set set -> new Operation.Set(key(set.key()), value(set.value()), set.expiry());
-            case Operation.Add add -> new Operation.Add(key(add.key()), add.by());
+            case Operation.Add add -> new Operation.Add(key(add.key()), add.by(), add.ifNew());
+            case Operation.Expire expire -> new Operation.Expire(key(expire.key()), expire.expiry());
             default -> throw new IllegalArgumentException("an update cannot have the operation " + operation);
         };
     }

@@ -1,5 +1,6 @@
 package dev.varve.embedded;
 
+import dev.varve.database.Database;
 import dev.varve.sequencer.Command;
 import dev.varve.sequencer.Consistency;
 import dev.varve.sequencer.LocalSequencer;
@@ -28,8 +29,10 @@ import dev.varve.storage.WriteCallback;
 import dev.varve.storage.io.CallbackThread;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.ReadThreads;
+import dev.varve.storage.io.Ticker;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -89,10 +92,12 @@ public final class EmbeddedStore extends Store {
     private final ReadThreads reads = new ReadThreads(READS_MAX);
     private final CallbackThread callbacks = new CallbackThread(COPIED_BYTES_MAX);
     private final LocalSequencer sequencer;
+    private final Ticker ticker;
     private volatile boolean closing;
 
     private EmbeddedStore(Path directory, StoreOptions options, Environment environment) {
         super(directory, options, environment);
+        this.ticker = environment.ticker();
         reader().assembleWith(new ChunkReader(), options.maxValueBytes());
         try {
             this.sequencer = new LocalSequencer(this, reads);
@@ -119,6 +124,11 @@ public final class EmbeddedStore extends Store {
     @SuppressWarnings("exports") // The environment is exported to the modules of the server and to tests only.
     public static EmbeddedStore open(Path directory, StoreOptions options, Environment environment) {
         return new EmbeddedStore(directory, options, environment);
+    }
+
+    /** Returns tables, transactions and locks on this store. */
+    public Database database() {
+        return new EmbeddedBackend(this, ticker).database();
     }
 
     /**
@@ -408,6 +418,16 @@ public final class EmbeddedStore extends Store {
     public Snapshot snapshot() {
         awaitTime(Long.MAX_VALUE);
         return sequencer.overdue().snapshot(this, Consistency.LINEARIZABLE);
+    }
+
+    /** Returns the time until the deadline of a key that a read has found, or null if it has none. */
+    @Nullable
+    Duration timeLeft(long deadlineMicros) {
+        if (deadlineMicros == 0) {
+            return null;
+        }
+        long leftMicros = deadlineMicros - sequencer.overdue().latestMicros(Consistency.LINEARIZABLE);
+        return Duration.of(Math.max(1, leftMicros), ChronoUnit.MICROS);
     }
 
     private boolean mayBeOverdue(long deadlineMicros) {

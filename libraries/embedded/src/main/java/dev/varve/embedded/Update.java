@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.sequencer.Command;
 import dev.varve.sequencer.CommandRights;
+import dev.varve.sequencer.Condition;
 import dev.varve.sequencer.RequestId;
 import dev.varve.sequencer.Sender;
 import dev.varve.sequencer.Write;
@@ -16,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Changes that are made together if all conditions hold, and not at all otherwise. The order of the changes has no
- * effect, so each key may occur in only one of them, also as part of a range.
+ * effect, so each key may occur in only one of them, also as part of a range. An update without changes only
+ * checks its conditions.
  *
  * <pre>{@code
  * UpdateResult result = store.update(new Update()
@@ -61,6 +63,15 @@ public final class Update {
         return this;
     }
 
+    /**
+     * Adds the condition that no key of a range was put or deleted after a revision, such as that of a snapshot, and
+     * that none has expired. It may also fail if the revision is too old to tell.
+     */
+    public Update ifUnchanged(KeyRange range, long revision) {
+        write.onlyIf(new Condition.Unchanged(requireNonNull(range, "range"), revision));
+        return this;
+    }
+
     /** Sets the value of a key, which then has no deadline. */
     public Update put(byte[] key, byte[] value) {
         write.put(key, value);
@@ -71,6 +82,18 @@ public final class Update {
     public Update put(byte[] key, byte[] value, Duration timeToLive) {
         write.add(new Operation.Set(
                 requireNonNull(key, "key"), requireNonNull(value, "value"), Expiry.in(micros(timeToLive))));
+        return this;
+    }
+
+    /** Sets the value of a key, which keeps its deadline. */
+    public Update putKeepingTtl(byte[] key, byte[] value) {
+        write.put(requireNonNull(key, "key"), requireNonNull(value, "value"), Expiry.KEEP);
+        return this;
+    }
+
+    /** Lets a key expire after a time, or never for null. Does nothing if the key does not exist. */
+    public Update expire(byte[] key, @Nullable Duration timeToLive) {
+        write.expire(requireNonNull(key, "key"), timeToLive == null ? Expiry.NEVER : Expiry.in(micros(timeToLive)));
         return this;
     }
 
@@ -87,6 +110,12 @@ public final class Update {
     /** Adds to a counter: see {@link EmbeddedStore#increment}. The result has the new value. */
     public Update increment(byte[] key, long by) {
         write.increment(requireNonNull(key, "key"), by);
+        return this;
+    }
+
+    /** Like {@link #increment(byte[], long)}. If this creates the key, it expires after a time. */
+    public Update increment(byte[] key, long by, Duration timeToLive) {
+        write.increment(requireNonNull(key, "key"), by, Expiry.in(micros(timeToLive)));
         return this;
     }
 

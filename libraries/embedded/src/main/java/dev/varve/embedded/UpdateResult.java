@@ -5,7 +5,7 @@ import java.util.List;
 /**
  * What an {@link Update} has led to.
  *
- * @param revision the revision of the write; 0 if a condition did not hold
+ * @param revision the revision of the write; 0 if nothing was written
  * @param counters the new values of the counters, in the order of the increments
  * @param failedCondition the number of the first condition that did not hold, counted from 0; -1 if all held
  * @param currentRevision the revision of the key of that condition; 0 if the key does not exist

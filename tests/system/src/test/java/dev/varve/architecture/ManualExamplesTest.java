@@ -14,6 +14,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * The Java examples of the documentation compile.
@@ -108,10 +110,11 @@ class ManualExamplesTest {
         assertThat(manuals).as("manuals with <pre>{@code in place of {@snippet").isEmpty();
     }
 
-    @Test
-    void everyJavaBlockOfTheReferenceIsACompiledRegion() throws IOException {
+    @ParameterizedTest
+    @ValueSource(strings = {"java.md", "recipes.md"})
+    void everyJavaBlockOfTheReferenceIsACompiledRegion(String page) throws IOException {
         List<String> blocks = JAVA_BLOCK
-                .matcher(Files.readString(ROOT.resolve("docs/reference/java.md")))
+                .matcher(Files.readString(ROOT.resolve("docs/reference/" + page)))
                 .results()
                 .map(block -> block.group(1))
                 .toList();

@@ -32,8 +32,11 @@ class ModulesTest {
             Map.entry("features/backup/library", "core/(storage|sequencer)|libraries/.*|features/shards/sharding"),
             Map.entry("features/backup/server", "core/.*|libraries/protocol|features/shards/.*"),
             Map.entry("features/.*", "core/.*|libraries/protocol"),
-            Map.entry("libraries/(protocol|client)", "libraries/protocol"),
-            Map.entry("libraries/.*", "core/(storage|sequencer)|libraries/embedded"),
+            Map.entry("libraries/(protocol|database)", ""),
+            Map.entry("libraries/client", "libraries/(protocol|database)"),
+            Map.entry("libraries/embedded", "core/(storage|sequencer)|libraries/database"),
+            Map.entry("libraries/tests", "program/server|libraries/.*"),
+            Map.entry("libraries/.*", "libraries/(database|client|embedded)"),
             Map.entry("tests/testkit", "core/storage"),
             Map.entry(".*", ".*"));
 
@@ -90,7 +93,9 @@ class ModulesTest {
         "features/shards/server, features/backup/library",
         "features/backup/library, core/http",
         "features/quotas, features/insight",
-        "libraries/client, core/storage"
+        "libraries/client, core/storage",
+        "libraries/database, libraries/protocol",
+        "libraries/embedded, libraries/client"
     })
     void aForbiddenUseIsFound(String user, String used) {
         assertThat(mayUse(user, used)).isFalse();

@@ -205,7 +205,8 @@ final class Rules {
                 "time comes in through dev.varve.storage.io.Ticker",
                 ADAPTER,
                 "dev.varve.bench..",
-                "dev.varve.client..");
+                "dev.varve.client..",
+                "dev.varve.examples..");
     }
 
     private static ArchRule files() {
@@ -255,6 +256,7 @@ final class Rules {
                 "dev.varve.bench..",
                 "dev.varve.cli..",
                 "dev.varve.client..",
+                "dev.varve.database..",
                 "dev.varve.testkit..",
                 "dev.varve.transfer..");
     }
@@ -269,7 +271,8 @@ final class Rules {
                 "randomness comes in by constructor, so that a seed repeats a run",
                 ADAPTER,
                 "dev.varve.bench..",
-                "dev.varve.client..");
+                "dev.varve.client..",
+                "dev.varve.database..");
     }
 
     private static ArchRule terminal() {
