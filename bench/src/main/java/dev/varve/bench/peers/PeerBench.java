@@ -93,6 +93,12 @@ public final class PeerBench implements Callable<Integer> {
             description = "Run only these workloads: put-1, put-64, put-256, get-64, range-64, batch-64, put-256-1024.")
     private List<String> only = List.of();
 
+    @Option(
+            names = "--applications",
+            description =
+                    "In place of the workloads, time reads of several keys, conditions, expiry and transactions, in one round.")
+    private boolean applications;
+
     @Mixin
     private OutputDirectory output = new OutputDirectory();
 
@@ -109,6 +115,12 @@ public final class PeerBench implements Callable<Integer> {
     public Integer call() throws IOException {
         List<Workload> workloads = check();
         Processes processes = Processes.below(output.path("peers"));
+        if (applications) {
+            try (Servers servers = new Servers(processes, output.program(), nodes, KeySpace.VALUE_BYTES)) {
+                console.println(String.join("\n", new ApplicationPart(servers, seconds).measure()));
+            }
+            return ExitCode.OK;
+        }
         Map<String, String> facts = Machine.describe(processes.directory());
         facts.putAll(Programs.versions(processes, output.program()));
         facts.put("measured", rounds + " rounds of " + seconds + " s");
@@ -132,7 +144,7 @@ public final class PeerBench implements Callable<Integer> {
                         + Workload.ALL.stream().map(Workload::id).collect(Collectors.joining(", ")) + ".");
             }
         }
-        Programs.demand();
+        Programs.demand(applications ? new String[] {"etcd"} : new String[] {"etcd", "wrk", "h2load"});
         return Workload.ALL.stream()
                 .filter(workload -> only.isEmpty() || only.contains(workload.id()))
                 .toList();

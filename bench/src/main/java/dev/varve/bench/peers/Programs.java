@@ -24,8 +24,8 @@ public final class Programs {
     private Programs() {}
 
     /** Fails with a list of packages to install if a program is missing. */
-    static void demand() {
-        String missing = NEEDED.keySet().stream()
+    static void demand(String... programs) {
+        String missing = Arrays.stream(programs)
                 .filter(program -> !isInstalled(program))
                 .map(NEEDED::get)
                 .sorted()

@@ -33,6 +33,8 @@ final class Servers implements AutoCloseable {
     private final int nodes;
     private final int valueBytes;
     private final ServerStarter starter;
+    private final String varveUrl;
+    private final String etcdUrl;
     private final List<Contender> contenders = new ArrayList<>();
 
     /**
@@ -48,8 +50,8 @@ final class Servers implements AutoCloseable {
         this.valueBytes = valueBytes;
         this.starter = new ServerStarter(processes);
         try {
-            String varveUrl = nodes == 1 ? startVarve(varve) : startVarveCluster(varve);
-            String etcdUrl = startEtcd();
+            varveUrl = nodes == 1 ? startVarve(varve) : startVarveCluster(varve);
+            etcdUrl = startEtcd();
             fill(varveUrl + "/batchput", (key, value) -> "\"" + key + "\":\"" + value + "\"", "{", "}");
             fill(
                     etcdUrl + "/v3/kv/txn",
@@ -73,6 +75,14 @@ final class Servers implements AutoCloseable {
             close();
             throw e;
         }
+    }
+
+    String varveUrl() {
+        return varveUrl;
+    }
+
+    String etcdUrl() {
+        return etcdUrl;
     }
 
     /** Returns all servers with all their interfaces. */
@@ -178,7 +188,7 @@ final class Servers implements AutoCloseable {
         }
     }
 
-    private static String base64(String text) {
+    static String base64(String text) {
         return Base64.getEncoder().encodeToString(text.getBytes(StandardCharsets.US_ASCII));
     }
 
