@@ -4,6 +4,7 @@ module dev.varve.bench {
     requires com.h2database.mvstore;
     requires dev.varve.cli;
     requires dev.varve.client;
+    requires dev.varve.embedded;
     requires dev.varve.storage;
     requires info.picocli;
     requires io.netty.buffer;
@@ -25,6 +26,8 @@ module dev.varve.bench {
     opens dev.varve.bench.deletions to
             info.picocli;
     opens dev.varve.bench.engines to
+            info.picocli;
+    opens dev.varve.bench.everything to
             info.picocli;
     opens dev.varve.bench.harness to
             info.picocli;
