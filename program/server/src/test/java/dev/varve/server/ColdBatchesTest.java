@@ -111,6 +111,8 @@ class ColdBatchesTest {
         "SET k#, 'EVAL \"return redis.call(''mget'', unpack(KEYS))\" 100', k#, 100",
         "HSET h f#, HMGET h, f#, 100",
         "HSET h f#, HMGET h, f#, 40",
+        "HSET h f#, HGETEX h FIELDS 100, f#, 100",
+        "HSET h f#, HGETDEL h FIELDS 100, f#, 100",
         "HSET h f#, HGETALL h, '', 100",
         "HSET h f#, HGETALL h, '', 40",
         "RPUSH l, LRANGE l 0 -1, '', 100"

@@ -68,6 +68,12 @@ public final class HashRows implements Rows {
     /** The number of overdue fields; -1 until they are counted. */
     private long overdue = -1;
 
+    /** The field that was asked about last, since a command asks about each field several times. Null if none. */
+    private byte @Nullable [] lastSuffix;
+
+    /** Invariant: it is the stored deadline of that field. */
+    private @Nullable Deadline lastDeadline;
+
     private HashRows(Rows rows, Times now, LongPredicate passed) {
         this.passed = passed;
         this.rows = rows;
@@ -130,9 +136,24 @@ public final class HashRows implements Rows {
     }
 
     private @Nullable Deadline stored(byte[] suffix) {
-        byte[] value = expiring == 0 ? null : rows.get(ofKind(DEADLINE, suffix, 1));
-        ByteBuffer in = value == null ? null : ByteBuffer.wrap(value);
-        return in == null ? null : new Deadline(in.getLong(), in.getLong());
+        if (expiring == 0) {
+            return null;
+        } else if (!Arrays.equals(suffix, lastSuffix)) {
+            byte[] value = rows.get(deadlineSuffix(suffix));
+            ByteBuffer in = value == null ? null : ByteBuffer.wrap(value);
+            remember(suffix, in == null ? null : new Deadline(in.getLong(), in.getLong()));
+        }
+        return lastDeadline;
+    }
+
+    private void remember(byte[] suffix, @Nullable Deadline deadline) {
+        lastSuffix = suffix;
+        lastDeadline = deadline;
+    }
+
+    /** Returns the suffix of the row that has the deadline of a field. */
+    public static byte[] deadlineSuffix(byte[] suffix) {
+        return ofKind(DEADLINE, suffix, 1);
     }
 
     /**
@@ -148,9 +169,10 @@ public final class HashRows implements Rows {
         } else if (deadline != null) {
             ByteBuffer value = ByteBuffer.allocate(2 * Long.BYTES);
             rows.add(
-                    ofKind(DEADLINE, suffix, 1),
+                    deadlineSuffix(suffix),
                     value.putLong(deadline.micros).putLong(deadline.wallMillis).array());
             rows.add(byTime(deadline.micros, suffix), NOTHING);
+            remember(suffix, deadline);
             expiring++;
             earliestMicros = Math.min(earliestMicros, deadline.micros);
             dueMicros = Math.min(dueMicros, deadline.micros);
@@ -170,8 +192,9 @@ public final class HashRows implements Rows {
     }
 
     private void removeDeadline(byte[] suffix, long micros) {
-        rows.remove(ofKind(DEADLINE, suffix, 1), 2 * Long.BYTES);
+        rows.remove(deadlineSuffix(suffix), 2 * Long.BYTES);
         rows.remove(byTime(micros, suffix), 0);
+        remember(suffix, null);
         expiring--;
         overdue = -1;
     }

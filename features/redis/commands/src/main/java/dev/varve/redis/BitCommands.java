@@ -6,12 +6,21 @@ import static dev.varve.redis.RedisCommand.Flag.FAST;
 import dev.varve.sequencer.events.KeyEvent;
 import dev.varve.sequencer.operations.Numbers;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 
 /** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */
 final class BitCommands {
 
     /** The bits of the longest string that Redis allows. */
     private static final long OFFSET_LIMIT = 1L << 32;
+
+    private static final int RUN_BYTES = 1024;
+    private static final byte[] ZEROS = new byte[RUN_BYTES];
+    private static final byte[] ONES = new byte[RUN_BYTES];
+
+    static {
+        Arrays.fill(ONES, (byte) -1);
+    }
 
     /** A range of bits, with both ends. It is empty if {@code first > last}. */
     private record Range(long first, long last) {
@@ -180,7 +189,7 @@ final class BitCommands {
             if (found[0] < 8L * offset) {
                 return false;
             }
-            for (int i = from; i < to; i++) {
+            for (int i = from; i < to; i = skip(bytes, i + 1, to, one ? ZEROS : ONES)) {
                 int index = offset + (i - from);
                 int matching = (one ? bytes[i] : ~bytes[i]) & range.mask(index);
                 if (matching != 0) {
@@ -192,5 +201,12 @@ final class BitCommands {
             return true;
         });
         return Math.min(found[0], range.last() + 1);
+    }
+
+    /** Returns the index of the first byte that differs from a run of equal ones. It looks at most that far. */
+    private static int skip(byte[] bytes, int from, int to, byte[] run) {
+        int length = Math.min(to - from, run.length);
+        int equal = Arrays.mismatch(bytes, from, from + length, run, 0, length);
+        return from + (equal < 0 ? length : equal);
     }
 }

@@ -82,6 +82,9 @@ final class BitFields {
         }
     }
 
+    /** Reading one field of a long string takes about as long as reading so many bytes of it in a row. */
+    private static final int PART_BYTES = 16 << 10;
+
     private BitFields() {}
 
     static void run(Call call, ReplyWriter out, boolean readOnly) {
@@ -96,6 +99,9 @@ final class BitFields {
             throw new CommandException("ERR BITFIELD_RO only supports the GET subcommand");
         }
         StringValue value = StringValue.open(call, 1);
+        if (value.parts() != null && (long) steps.size() * PART_BYTES > 2L * value.length()) {
+            value = StringValue.borrow(call, 1);
+        }
         boolean existed = value.exists();
         boolean changed = length > value.length();
         if (changed) {

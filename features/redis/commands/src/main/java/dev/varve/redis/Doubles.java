@@ -65,6 +65,8 @@ public final class Doubles {
     static @Nullable Double parseLeniently(byte[] text, int from, boolean checksRange) {
         if (text.length > CHARACTERS_MAX) {
             return null;
+        } else if (from == 0 && isShortDecimal(text)) {
+            return parse(text); // It needs no regular expression.
         }
         int end = from;
         while (end < text.length && text[end] != 0) {

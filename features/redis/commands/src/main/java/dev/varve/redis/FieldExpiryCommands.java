@@ -1,5 +1,7 @@
 package dev.varve.redis;
 
+import static dev.varve.redis.MemberFunction.ofFields;
+import static dev.varve.redis.MemberFunction.ofNames;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.RedisCommand.Flag.TAKES;
@@ -188,18 +190,60 @@ final class FieldExpiryCommands {
 
     static Family family() {
         return new Family("hash")
-                .write("hexpire", -6, Keys.FIRST, expire(Unit.EX), DENY_OOM, FAST)
-                .write("hpexpire", -6, Keys.FIRST, expire(Unit.PX), DENY_OOM, FAST)
-                .write("hexpireat", -6, Keys.FIRST, expire(Unit.EXAT), DENY_OOM, FAST)
-                .write("hpexpireat", -6, Keys.FIRST, expire(Unit.PXAT), DENY_OOM, FAST)
-                .write("hpersist", -5, Keys.FIRST, FieldExpiryCommands::hpersist, FAST)
-                .read("httl", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.EX), FAST)
-                .read("hpttl", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.PX), FAST)
-                .read("hexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.EXAT), FAST)
-                .read("hpexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.PXAT), FAST)
-                .write("hgetdel", -5, Keys.FIRST, FieldExpiryCommands::hgetdel, FAST, TAKES)
-                .write("hgetex", -5, Keys.FIRST, FieldExpiryCommands::hgetex, FAST)
-                .write("hsetex", -6, Keys.FIRST, FieldExpiryCommands::hsetex, DENY_OOM, FAST);
+                .write("hexpire", -6, Keys.FIRST, ofNames(expire(Unit.EX)).withDeadlines(), DENY_OOM, FAST)
+                .write("hpexpire", -6, Keys.FIRST, ofNames(expire(Unit.PX)).withDeadlines(), DENY_OOM, FAST)
+                .write("hexpireat", -6, Keys.FIRST, ofNames(expire(Unit.EXAT)).withDeadlines(), DENY_OOM, FAST)
+                .write("hpexpireat", -6, Keys.FIRST, ofNames(expire(Unit.PXAT)).withDeadlines(), DENY_OOM, FAST)
+                .write(
+                        "hpersist",
+                        -5,
+                        Keys.FIRST,
+                        ofNames(FieldExpiryCommands::hpersist).withDeadlines(),
+                        FAST)
+                .read(
+                        "httl",
+                        -5,
+                        Keys.FIRST,
+                        ofNames((call, out) -> time(call, out, Unit.EX)).withDeadlines(),
+                        FAST)
+                .read(
+                        "hpttl",
+                        -5,
+                        Keys.FIRST,
+                        ofNames((call, out) -> time(call, out, Unit.PX)).withDeadlines(),
+                        FAST)
+                .read(
+                        "hexpiretime",
+                        -5,
+                        Keys.FIRST,
+                        ofNames((call, out) -> time(call, out, Unit.EXAT)).withDeadlines(),
+                        FAST)
+                .read(
+                        "hpexpiretime",
+                        -5,
+                        Keys.FIRST,
+                        ofNames((call, out) -> time(call, out, Unit.PXAT)).withDeadlines(),
+                        FAST)
+                .write(
+                        "hgetdel",
+                        -5,
+                        Keys.FIRST,
+                        ofNames(FieldExpiryCommands::hgetdel).withDeadlines(),
+                        FAST,
+                        TAKES)
+                .write(
+                        "hgetex",
+                        -5,
+                        Keys.FIRST,
+                        ofNames(FieldExpiryCommands::hgetex).withDeadlines(),
+                        FAST)
+                .write(
+                        "hsetex",
+                        -6,
+                        Keys.FIRST,
+                        ofFields(FieldExpiryCommands::hsetex).withDeadlines(),
+                        DENY_OOM,
+                        FAST);
     }
 
     private static RedisCommand.Function expire(Unit unit) {
@@ -257,7 +301,11 @@ final class FieldExpiryCommands {
         out.array(fields.end() - fields.first());
         for (int i = fields.first(); i < fields.end(); i++) {
             byte[] name = call.bytes(i);
-            out.integer(hash == null || !hash.contains(name) ? MISSING : function.applyAsLong(hash, name));
+            // The function needs the deadline anyway, and a field that has one exists.
+            out.integer(
+                    hash == null || (hash.deadline(name) == null && !hash.contains(name))
+                            ? MISSING
+                            : function.applyAsLong(hash, name));
         }
     }
 

@@ -91,9 +91,7 @@ final class ListCommands {
     private static void pop(ReplyWriter out, ElementList list, End end, long countMax) {
         int count = Math.clamp(Math.min(countMax, list.size()), 0, Integer.MAX_VALUE);
         out.array(count);
-        for (int i = 0; i < count; i++) {
-            out.bulk(list.pop(end));
-        }
+        list.pop(end, count, out::bulk);
     }
 
     private static void popOne(Call call, ReplyWriter out, End end) {

@@ -4,6 +4,8 @@ import dev.varve.redis.types.NamedCollection;
 import dev.varve.sequencer.events.KeyEvent;
 import dev.varve.sequencer.operations.KeyType;
 import dev.varve.sequencer.operations.Rows;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -33,10 +35,11 @@ final class Members {
     /** Carries out {@code HDEL}, {@code SREM} or {@code ZREM}. */
     static void remove(Call call, ReplyWriter out, KeyType type, KeyEvent event) {
         NamedCollection members = of(call, 1, type);
-        int removed = 0;
-        for (int i = 2; members != null && i < call.size(); i++) {
-            removed += members.remove(call.bytes(i)) ? 1 : 0;
+        List<byte[]> names = new ArrayList<>(call.size() - 2);
+        for (int i = 2; i < call.size(); i++) {
+            names.add(call.bytes(i));
         }
+        int removed = members == null ? 0 : members.removeAll(names);
         out.integer(call.emitIfAny(event, removed));
     }
 

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -67,6 +68,15 @@ final class SetAlgebra {
             }
         }
 
+        /** Like {@link #forEach}. A large source has the order that a {@link MemberCursor} needs. */
+        void forEachProbe(Predicate<Scored> visitor) {
+            if (members == null || members.isSmall()) {
+                forEach(visitor);
+            } else {
+                members.forEachByName(row -> visitor.test(new Scored(members.name(row), score(row))));
+            }
+        }
+
         /** Visits all members. */
         void visit(Consumer<Scored> action) {
             forEach(member -> {
@@ -87,6 +97,9 @@ final class SetAlgebra {
             return members != null && members.contains(name) ? Double.valueOf(1) : null;
         }
     }
+
+    /** A source in which members are looked up, by a cursor or one by one. */
+    private record Probed(Source source, Function<byte[], @Nullable Double> scores) {}
 
     /** A new set or sorted set, which takes a result of any size. */
     private record Target(NamedCollection members) {
@@ -114,6 +127,12 @@ final class SetAlgebra {
 
     /** A difference looks into a source at most so many times for each member of that source. */
     private static final int PROBES_PER_MEMBER_MAX = 16;
+
+    /** A scan passes about so many rows in the time of one lookup. */
+    private static final int ROWS_PER_LOOKUP = 8;
+
+    /** Only so many sources get a cursor, since each keeps a page in memory. */
+    private static final int CURSORS_MAX = 8;
 
     private final KeyView view;
     private final List<Source> sources;
@@ -151,11 +170,13 @@ final class SetAlgebra {
                 });
             case DIFFERENCE -> { // A member that is stored and removed again would count against the size of the write.
                 boolean probesAll = sources.size() <= PROBES_PER_MEMBER_MAX;
-                List<Source> probed = probesAll ? sources.subList(1, sources.size()) : others(true);
-                sources.getFirst().visit(member -> {
+                List<Probed> probed =
+                        probedBy(sources.getFirst(), probesAll ? sources.subList(1, sources.size()) : others(true));
+                sources.getFirst().forEachProbe(member -> {
                     if (!isInAny(probed, member)) {
                         target.add(member);
                     }
+                    return true;
                 });
                 if (!probesAll) {
                     others(false).forEach(other -> other.visit(member -> members.remove(member.name())));
@@ -192,14 +213,15 @@ final class SetAlgebra {
     private void intersect(Predicate<Scored> result) {
         List<Source> ordered = bySize();
         Source smallest = ordered.removeFirst();
-        smallest.forEach(member -> {
+        List<Probed> probed = probedBy(smallest, ordered);
+        smallest.forEachProbe(member -> {
             double total = zeroIfNan(aggregate.weighted(member.score(), smallest));
-            for (Source other : ordered) {
+            for (Probed other : probed) {
                 Double score = score(other, member);
                 if (score == null) {
                     return true;
                 }
-                total = aggregate.apply(total, aggregate.weighted(score, other));
+                total = aggregate.apply(total, aggregate.weighted(score, other.source()));
             }
             return result.test(new Scored(member.name(), total));
         });
@@ -214,9 +236,11 @@ final class SetAlgebra {
                 excluded.add(key(member));
             });
         }
-        List<Source> probed = others(true);
+        List<Probed> probed = probedBy(sources.getFirst(), others(true));
         sources.getFirst()
-                .forEach(member -> excluded.contains(key(member)) || isInAny(probed, member) || result.test(member));
+                .forEachProbe(member -> (!excluded.isEmpty() && excluded.contains(key(member)))
+                        || isInAny(probed, member)
+                        || result.test(member));
     }
 
     /** Returns the sources that a difference subtracts: those into which it looks, or the much smaller ones. */
@@ -228,13 +252,32 @@ final class SetAlgebra {
                 .toList();
     }
 
-    private boolean isInAny(List<Source> others, Scored member) {
-        return others.stream().anyMatch(other -> score(other, member) != null);
+    /** Prepares some sources for the lookups of the members of another one. */
+    private List<Probed> probedBy(Source probes, List<Source> others) {
+        boolean isOrdered = probes.members() != null && !probes.members().isSmall();
+        List<Probed> probed = new ArrayList<>(others.size());
+        for (Source other : others) {
+            NamedCollection members = other.members();
+            boolean scans = isOrdered && probed.size() < CURSORS_MAX && other.size() <= ROWS_PER_LOOKUP * probes.size();
+            probed.add(new Probed(
+                    other,
+                    scans && members != null ? new MemberCursor(view, members, other::score)::score : other::score));
+        }
+        return probed;
     }
 
-    private @Nullable Double score(Source source, Scored member) {
+    private boolean isInAny(List<Probed> others, Scored member) {
+        for (int i = 0; i < others.size(); i++) {
+            if (score(others.get(i), member) != null) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private @Nullable Double score(Probed other, Scored member) {
         Costs.pass(view, member.name().length);
-        return source.score(member.name());
+        return other.scores().apply(member.name());
     }
 
     /** Returns a key for a hash table. Strings are comparable, so equal hash codes do not slow the table down. */

@@ -2,11 +2,12 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.storage.KeyCacheStats;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.SimulatedEnvironment;
+import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,11 +29,6 @@ class ListCostsTest {
         return "e".repeat(300) + (10_000 + number);
     }
 
-    private long lookups() {
-        KeyCacheStats lookups = redis.store.reader().keyCache();
-        return lookups.hits() + lookups.misses();
-    }
-
     @ParameterizedTest
     @CsvSource({
         "LPOS k %s, 5000, $-1",
@@ -43,11 +39,34 @@ class ListCostsTest {
     void aSearchReadsTheElementsAhead(String command, int wanted, String reply) {
         redis.fill("RPUSH k", ELEMENTS, ListCostsTest::element);
         redis.store.flush();
-        long before = lookups();
+        long before = redis.lookups();
 
         assertThat(redis.call(command.formatted(element(wanted)))).isEqualTo(reply);
 
-        assertThat(lookups() - before).isLessThan(ELEMENTS / 4);
+        assertThat(redis.lookups() - before).isLessThan(ELEMENTS / 4);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"LPOP, 17", "LPOP, 1850", "RPOP, 1850", "RPOP, 2970"})
+    void aPopOfManyElementsScansThem(String command, int count) {
+        redis.fill("RPUSH k", ELEMENTS, i -> i % 100 == 7 ? "hole" : "e" + i);
+        redis.call("LREM k 0 hole");
+        List<String> all = IntStream.range(0, ELEMENTS)
+                .filter(i -> i % 100 != 7)
+                .mapToObj(i -> "e" + i)
+                .toList();
+        List<String> inOrder = command.equals("LPOP") ? all : all.reversed();
+        long before = redis.lookups();
+
+        assertThat(elements(redis.call(command + " k " + count))).isEqualTo(inOrder.subList(0, count));
+
+        assertThat(redis.lookups() - before).isLessThan(10);
+        assertThat(elements(redis.call(command + " k " + ELEMENTS))).isEqualTo(inOrder.subList(count, all.size()));
+        assertThat(redis.call("EXISTS k")).isEqualTo(":0");
+    }
+
+    private static List<String> elements(String reply) {
+        return Stream.of(reply.split(" ")).filter(word -> word.startsWith("e")).toList();
     }
 
     @Test

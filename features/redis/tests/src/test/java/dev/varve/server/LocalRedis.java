@@ -97,8 +97,13 @@ final class LocalRedis implements AutoCloseable {
 
     /** Returns the lookups, the entries that cursors have passed, and the written rows so far. */
     long rows() {
+        return lookups() + store.state().passedEntries() + writtenRows.get();
+    }
+
+    /** Returns the point reads of keys and rows so far. */
+    long lookups() {
         KeyCacheStats lookups = store.reader().keyCache();
-        return lookups.hits() + lookups.misses() + store.state().passedEntries() + writtenRows.get();
+        return lookups.hits() + lookups.misses();
     }
 
     /** Returns how often writes have needed a thread of the read pool. These threads are virtual. */

@@ -8,6 +8,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedEnvironment;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
@@ -75,6 +76,32 @@ class StringPartsTest {
         assertThat(redis.call(parts)).containsExactly("$2 56", ":1");
 
         assertThat(readBytes).hasValueLessThan(VALUE.length() / 10);
+    }
+
+    @Test
+    void manyFieldsReadTheStringOnce() {
+        assertThat(redis.call("GETBIT k 2")).isEqualTo(":1");
+        readBytes.set(0);
+
+        assertThat(redis.call("BITFIELD_RO k" + " GET u8 #500001 GET u8 #2".repeat(500)))
+                .isEqualTo("*1000" + " :49 :50".repeat(500));
+
+        assertThat(readBytes).hasValueLessThan(2L * VALUE.length());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 1", "255, 0"})
+    void aSearchFindsABitBehindALongRun(int runByte, int bit) {
+        for (int index : List.of(1, 1024, 1025, 1026, 2050, 4999)) {
+            byte[] value = new byte[5000];
+            Arrays.fill(value, (byte) runByte);
+            value[index] ^= 0x10;
+            redis.store.put("run".getBytes(US_ASCII), value);
+
+            assertThat(redis.call("BITPOS run " + bit)).isEqualTo(":" + (8 * index + 3));
+            assertThat(redis.call("BITPOS run " + bit + " 0 " + (8 * index + 2) + " BIT"))
+                    .isEqualTo(":-1");
+        }
     }
 
     @Test

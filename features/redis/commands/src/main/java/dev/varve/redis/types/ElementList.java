@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -82,6 +83,25 @@ public final class ElementList {
             moveInwards(end);
         }
         return element;
+    }
+
+    /** Removes so many elements that exist, and passes them on. Many take a scan instead of a lookup each. */
+    public void pop(End end, long count, Consumer<byte[]> popped) {
+        if (count <= POINT_READS_MAX) {
+            for (long i = 0; i < count; i++) {
+                popped.accept(pop(end));
+            }
+            return;
+        }
+        visit(end, 0, count, row -> {
+            popped.accept(row.value());
+            return true;
+        });
+        if (count == size()) {
+            rows.deleteRange(from(), to());
+        } else {
+            trim(end == End.FIRST ? count : 0, size() - 1 - (end == End.FIRST ? 0 : count));
+        }
     }
 
     /** Returns the element at an index that exists. */

@@ -54,12 +54,31 @@ public abstract sealed class NamedCollection permits Hash, MemberSet, SortedSet 
         return rows.delete(Names.suffix(name));
     }
 
+    /** Removes members, and returns how many of them existed. */
+    public int removeAll(List<byte[]> names) {
+        int removed = 0;
+        for (int i = 0; i < names.size(); i++) {
+            removed += remove(names.get(i)) ? 1 : 0;
+        }
+        return removed;
+    }
+
     /** Returns the name of the member that a visited row stands for. */
     public abstract byte[] name(Row row);
 
     /** Visits one row for each member. */
     public void forEach(Visitor visitor) {
         rows.forEach(visitor);
+    }
+
+    /** Visits the rows that find members by their names. Their order is the same in all collections. */
+    public final void forEachByName(Visitor visitor) {
+        forEachByName(Names.from(0), visitor);
+    }
+
+    /** Like {@link #forEachByName(Visitor)}, from the {@linkplain Names#suffix suffix} of a name on. */
+    public final void forEachByName(byte[] from, Visitor visitor) {
+        rows.scan(from, Names.end(), false, visitor);
     }
 
     /** Returns the first suffix of the rows that {@link #forEach} visits. */
@@ -97,7 +116,7 @@ public abstract sealed class NamedCollection permits Hash, MemberSet, SortedSet 
                 return true;
             }
         };
-        rows.scan(Names.from(cursor), Names.end(), false, page);
+        forEachByName(Names.from(cursor), page);
         return page.next;
     }
 

@@ -6,6 +6,7 @@ import dev.varve.sequencer.operations.Rows.Row;
 import dev.varve.sequencer.operations.Rows.Visitor;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -71,16 +72,31 @@ public final class SortedSet extends NamedCollection {
 
     @Override
     public boolean remove(byte[] name) {
-        byte[] suffix = Names.suffix(name);
-        byte[] stored = rows.get(suffix);
-        if (stored == null) {
-            return false;
+        return removeAll(List.of(name)) > 0;
+    }
+
+    /** Finding a new end takes a scan, so the ends move only once. */
+    @Override
+    public int removeAll(List<byte[]> names) {
+        int removed = 0;
+        byte[] lowest = EMPTY;
+        byte[] highest = EMPTY;
+        for (int i = 0; i < names.size(); i++) {
+            byte[] name = names.get(i);
+            byte[] suffix = Names.suffix(name);
+            byte[] stored = rows.get(suffix);
+            if (stored != null) {
+                byte[] key = ScoreKeys.of(ByteBuffer.wrap(stored).getDouble(), Names.in(suffix));
+                rows.remove(suffix, Double.BYTES);
+                rows.remove(key, Names.isLong(name) ? name.length : 0);
+                lowest = removed++ == 0 || Arrays.compareUnsigned(key, lowest) < 0 ? key : lowest;
+                highest = Arrays.compareUnsigned(key, highest) > 0 ? key : highest;
+            }
         }
-        byte[] key = ScoreKeys.of(ByteBuffer.wrap(stored).getDouble(), Names.in(suffix));
-        rows.remove(suffix, Double.BYTES);
-        rows.remove(key, Names.isLong(name) ? name.length : 0);
-        order.shrinkFrom(key);
-        return true;
+        if (removed > 0) {
+            order.shrinkFrom(lowest, highest, false);
+        }
+        return removed;
     }
 
     /** Removes the members of a range, and returns their number. */
