@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /** Applies operations that only read, as of one revision. It reads values only when it has memory for them. */
 public final class OperationsRead extends StagedRead {
 
-    /** More operations would keep the thread of the request from other requests. */
+    /** More operations, or more keys to measure, would keep the thread of the request from other requests. */
     private static final int AT_ONCE_MAX = 1000;
 
     /** A reply that has outgrown its memory is built again, with so many times the size that it had reached. */
@@ -70,15 +70,18 @@ public final class OperationsRead extends StagedRead {
             try {
                 results = apply(view, false);
             } catch (ReadStop stop) {
-                throw stop.need == ReadStop.Need.MEMORY ? forMemoryInCache(view) : stop;
+                throw stop.need == ReadStop.Need.MEMORY ? forMemoryInCache(view, keys.size()) : stop;
             }
         }
     }
 
     /** Only the read pool charges large arrays, so it builds the large replies. */
-    private ReadStop forMemoryInCache(ReadView stopped) {
+    private ReadStop forMemoryInCache(ReadView stopped, int keyCount) {
+        if (lackedMemory || keyCount > AT_ONCE_MAX) {
+            return new ReadStop(ReadStop.Need.THREAD);
+        }
         long bytes = Math.max(valueBytes(keys(null), true), Math.max(stopped.bytes(), directBytes()));
-        if (bytes >= Allocator.LARGE_BYTES || lackedMemory) {
+        if (bytes >= Allocator.LARGE_BYTES) {
             return new ReadStop(ReadStop.Need.THREAD);
         }
         lackedMemory = true;

@@ -22,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -63,11 +64,24 @@ class OperationsReadTest {
         }
     }
 
+    /** Reads all values, as an {@code MGET} in a transaction does. */
+    private record GetAll(List<byte[]> keys) implements Operation {
+        @Override
+        public Result apply(KeyView view) {
+            return Result.of(keys.stream()
+                    .mapToLong(key -> requireNonNull(view.get(key)).length())
+                    .sum());
+        }
+    }
+
     private static final class Reader implements ResultsReader {
         final CompletableFuture<String> answer = new CompletableFuture<>();
         final List<Long> reserved = new ArrayList<>();
         final int bytesMax;
         int waits;
+
+        /** How many reservations the thread of the request has measured. */
+        int reservedAtOnce;
 
         Reader(int bytesMax) {
             this.bytesMax = bytesMax;
@@ -90,6 +104,7 @@ class OperationsReadTest {
         @Override
         public void withMemory(long bytes, Runnable then) {
             reserved.add(bytes);
+            reservedAtOnce += waits == 0 ? 1 : 0;
             then.run();
         }
 
@@ -156,9 +171,13 @@ class OperationsReadTest {
     }
 
     private Reader read(int bytesMax, ToLongFunction<KeyView> body) {
+        return read(bytesMax, new Script(body));
+    }
+
+    private Reader read(int bytesMax, Operation operation) {
         Reader reader = new Reader(bytesMax);
         ReadTerms terms = new ReadTerms(Consistency.LINEARIZABLE, null, null, Long.MAX_VALUE);
-        service.read(caller, List.of(new Script(body)), terms, reader);
+        service.read(caller, List.of(operation), terms, reader);
         reader.answer.join();
         return reader;
     }
@@ -186,6 +205,20 @@ class OperationsReadTest {
                         .sum());
         assertThat(reader.answer.join()).isEqualTo("200000");
         assertThat(reader.reserved).hasSizeBetween(1, 6);
+    }
+
+    @Test
+    void onlyFewKeysAreMeasuredOnTheThreadOfTheRequest() {
+        write(new Operation.Set(row(0), new byte[VALUE_BYTES], Expiry.NEVER));
+
+        Reader few = read(Integer.MAX_VALUE, new GetAll(Collections.nCopies(100, row(0))));
+        Reader many = read(Integer.MAX_VALUE, new GetAll(Collections.nCopies(5000, row(0))));
+
+        assertThat(few.answer).isCompletedWithValue("2000");
+        assertThat(few.reservedAtOnce).isOne();
+        assertThat(few.waits).isZero();
+        assertThat(many.answer).isCompletedWithValue("100000");
+        assertThat(many.reservedAtOnce).isZero();
     }
 
     private static long readAll(KeyView view, boolean keeps, int[] visited) {
