@@ -457,7 +457,7 @@ public final class WriteSequencer {
                 ? reads.hasMisses()
                 : new NamedReads(command.conditions(), command.operations()).noteMisses(state.keys(), reads);
         if (waits) {
-            reads.await(() -> repeatOn(loop, pending));
+            reads.await(pending.tenant(), () -> repeatOn(loop, pending));
         } else {
             pending.directReads = null;
             repeatOn(loop, pending);

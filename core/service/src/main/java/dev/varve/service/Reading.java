@@ -226,7 +226,7 @@ public class Reading implements ReadRequest {
     void afterReads(DirectReads reads, Runnable step) {
         request.waitsFor(ReadRequest.Wait.DISK);
         Executor suspended = request.suspend();
-        reads.await(() -> suspended.execute(() -> guarded(this, step)));
+        reads.await(caller.tenant(), () -> suspended.execute(() -> guarded(this, step)));
     }
 
     /** Returns whether the read may begin again only to get a newer snapshot. It may do so once. */

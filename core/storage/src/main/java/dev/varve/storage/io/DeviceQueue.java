@@ -6,8 +6,11 @@ import dev.varve.storage.io.DirectReads.Piece;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
+import java.util.SequencedMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -15,7 +18,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Lets an event loop read the device without waiting for it. In each round the loop gives the system the {@link
- * DirectReads} of all its requests by one call, and takes the reads that have ended.
+ * DirectReads} of all its requests by one call, and takes the reads that have ended. If more reads wait than the device
+ * takes at once, their tenants take turns, with one request each.
  *
  * <p>Only the loop's thread uses a queue, until that thread has ended.
  */
@@ -28,7 +32,13 @@ public final class DeviceQueue implements AutoCloseable {
     private static final ThreadLocal<DeviceQueue> OF_THREAD = new ThreadLocal<>();
 
     private final Supplier<@Nullable AioContext> contexts;
+
+    /** The requests that wait for their turn, by their tenants. The first tenant is next. */
+    private final SequencedMap<Object, Queue<DirectReads>> waiting = new LinkedHashMap<>();
+
+    /** The pieces that have their turn, and wait for a slot. */
     private final Queue<Piece> backlog = new ArrayDeque<>();
+
     private final @Nullable Piece[] slots = new Piece[AioContext.SLOTS];
     private final BitSet usedSlots = new BitSet(AioContext.SLOTS);
     private final List<DirectFile> submitted = new ArrayList<>();
@@ -79,8 +89,23 @@ public final class DeviceQueue implements AutoCloseable {
         return Thread.currentThread().equals(thread);
     }
 
-    void add(Piece piece) {
-        backlog.add(piece);
+    void add(Object tenant, DirectReads request) {
+        waiting.computeIfAbsent(tenant, _ -> new ArrayDeque<>(1)).add(request);
+    }
+
+    private boolean hasBacklog() {
+        return !backlog.isEmpty() || !waiting.isEmpty();
+    }
+
+    private Piece nextPiece() {
+        if (backlog.isEmpty()) {
+            Map.Entry<Object, Queue<DirectReads>> turn = requireNonNull(waiting.pollFirstEntry());
+            turn.getValue().remove().addOpenPieces(backlog);
+            if (!turn.getValue().isEmpty()) {
+                waiting.put(turn.getKey(), turn.getValue());
+            }
+        }
+        return backlog.remove();
     }
 
     /** Begins a round of the loop, and starts the new reads. Returns whether the loop must call {@link #reap}. */
@@ -90,7 +115,7 @@ public final class DeviceQueue implements AutoCloseable {
             Arrival arrival = arrivals.remove();
             arrival.request.release(arrival.waits);
         }
-        boolean hadBacklog = !backlog.isEmpty();
+        boolean hadBacklog = hasBacklog();
         if (hadBacklog) {
             submitBacklog();
         }
@@ -99,14 +124,10 @@ public final class DeviceQueue implements AutoCloseable {
 
     private void submitBacklog() {
         if (context == null && isUsable) {
-            context = contexts.get();
-            isUsable = context != null;
-            if (!isUsable) {
-                logger.info("The system refuses asynchronous reads (io_setup), so threads wait for the disk");
-            }
+            openContext();
         }
-        while (!backlog.isEmpty() && usedSlots.cardinality() < AioContext.SLOTS) {
-            Piece piece = backlog.remove();
+        while (hasBacklog() && usedSlots.cardinality() < AioContext.SLOTS) {
+            Piece piece = nextPiece();
             int descriptor = isUsable ? piece.file.acquire() : -1;
             if (descriptor < 0) {
                 end(piece, null);
@@ -123,6 +144,18 @@ public final class DeviceQueue implements AutoCloseable {
             submitted.forEach(DirectFile::release); // The system keeps a file open until its read has ended.
             submitted.clear();
         }
+    }
+
+    private void openContext() {
+        try {
+            context = contexts.get();
+            if (context == null) {
+                logger.info("The system refuses asynchronous reads (io_setup), so threads wait for the disk");
+            }
+        } catch (OutOfMemoryError e) { // Otherwise each round would fail, before it reads any socket.
+            logger.warn("No memory is left for asynchronous reads, so threads wait for the disk: {}", e.getMessage());
+        }
+        isUsable = context != null;
     }
 
     /**

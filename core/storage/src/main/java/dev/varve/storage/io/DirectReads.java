@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * boolean found = lookUpInMemory(keys);
  * DirectReads.end(reads);
  * if (!found && reads.hasMisses()) {
- *     reads.await(this::tryAgain);
+ *     reads.await(tenant, this::tryAgain);
  * }
  * }</pre>
  *
@@ -171,16 +172,23 @@ public final class DirectReads {
     /**
      * Reads the misses; see {@link #hasMisses}.
      *
+     * @param tenant whose request this is. Tenants take turns at the device
      * @param then runs when all have ended, within a call of the queue. It must only hand the next attempt to the loop
      */
-    public void await(Runnable then) {
+    public void await(Object tenant, Runnable then) {
         next = then;
         waits++;
         open = pieces.size() - queued;
         queue.freeBytes -= bytes - queuedBytes;
         queuedBytes = bytes;
-        while (queued < pieces.size()) {
-            queue.add(pieces.get(queued++));
+        queued = pieces.size();
+        queue.add(tenant, this);
+    }
+
+    /** Moves the pieces of the present wait to the end of a queue. None of them has ended yet. */
+    void addOpenPieces(Queue<Piece> target) {
+        for (int i = queued - open; i < queued; i++) {
+            target.add(pieces.get(i));
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.varve.storage.io;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
@@ -45,6 +46,9 @@ class DirectReadsTest {
     /** The aligned length of each read. */
     private final List<Integer> reads = new ArrayList<>();
 
+    /** The aligned offset of each read. */
+    private final List<Long> offsets = new ArrayList<>();
+
     private IntUnaryOperator results = IntUnaryOperator.identity();
     private boolean spoilsDescriptors;
     private int submits;
@@ -61,6 +65,7 @@ class DirectReadsTest {
         @Override
         void prepare(int slot, int descriptor, long offset, int length) {
             reads.add(length);
+            offsets.add(offset);
             super.prepare(slot, spoilsDescriptors && reads.size() % 2 == 0 ? -1 : descriptor, offset, length);
         }
 
@@ -89,7 +94,7 @@ class DirectReadsTest {
             written.sync();
         }
         dropFromPageCache();
-        file = openFile(0);
+        file = openFile(-1); // Other files have taken more than the memory for mappings.
         useQueue(new DeviceQueue(1 << 20, () -> new Context(AioContext.setUp())));
     }
 
@@ -162,9 +167,13 @@ class DirectReadsTest {
     }
 
     private AtomicBoolean start(DirectReads request) {
+        return start("a tenant", request);
+    }
+
+    private AtomicBoolean start(String tenant, DirectReads request) {
         assertThat(request.hasMisses()).isTrue();
         AtomicBoolean resumed = new AtomicBoolean();
-        request.await(() -> assertThat(resumed.getAndSet(true)).isFalse());
+        request.await(tenant, () -> assertThat(resumed.getAndSet(true)).isFalse());
         return resumed;
     }
 
@@ -217,6 +226,28 @@ class DirectReadsTest {
         assertThat(cachedPieces())
                 .as("pieces that were read once, but are cached")
                 .isLessThan(PIECES / 10);
+    }
+
+    @Test
+    void aTenantWithManyRequestsDoesNotKeepAnotherFromTheDevice() throws IOException {
+        List<AtomicBoolean> ofBusy = new ArrayList<>();
+        for (int piece = 0; piece < PIECES - 1; piece++) {
+            DirectReads request = request();
+            assertThat(attempt(request, piece * STRIDE)).isZero();
+            ofBusy.add(start("busy", request));
+        }
+        DirectReads other = request();
+        assertThat(attempt(other, (PIECES - 1) * STRIDE)).isZero();
+        AtomicBoolean resumed = start("other", other);
+
+        assertThat(queue.submit()).isTrue();
+
+        assertThat(offsets.indexOf((PIECES - 1L) * STRIDE & -512))
+                .as("its place at the device")
+                .isOne();
+        turnUntil(resumed);
+        ofBusy.forEach(this::turnUntil);
+        assertThat(offsets).hasSize(PIECES).doesNotHaveDuplicates();
     }
 
     @Test
@@ -319,6 +350,21 @@ class DirectReadsTest {
     void aSystemWithoutAioIsAskedOnce() throws IOException {
         useQueue(new DeviceQueue(1 << 20, () -> null));
         assertThat(onlyPiece(fetch(0)).bytes).isNull();
+        assertThat(DirectReads.ofThread()).isNull();
+    }
+
+    @Test
+    void aLackOfMemoryForTheBuffersIsLikeARefusal() throws IOException {
+        useQueue(new DeviceQueue(1 << 20, () -> {
+            throw new OutOfMemoryError("Cannot reserve direct buffer memory");
+        }));
+        DirectReads request = request();
+        assertThat(attempt(request, 0)).isZero();
+        AtomicBoolean resumed = start(request);
+
+        assertThatNoException().isThrownBy(queue::submit);
+
+        assertThat(resumed).isTrue();
         assertThat(DirectReads.ofThread()).isNull();
     }
 
