@@ -13,6 +13,10 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
+import dev.varve.database.Codec;
+import dev.varve.database.Database;
+import dev.varve.database.Key;
+import dev.varve.database.Table;
 import dev.varve.embedded.EmbeddedStore;
 import dev.varve.embedded.Update;
 import dev.varve.storage.Changes;
@@ -29,6 +33,7 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
@@ -108,6 +113,8 @@ final class LibraryRows {
         library.addClientWrites();
         library.addEmbeddedReads();
         library.addEmbeddedWrites();
+        library.addDatabase("client", servers -> servers.client().database());
+        library.addDatabase("embedded", servers -> servers.embedded().database());
         return library.rows;
     }
 
@@ -135,6 +142,7 @@ final class LibraryRows {
                 MGET,
                 (client, data) ->
                         data.expect(client.list(data.query()).entries().size()));
+        client("read", MGET, (client, data) -> client.read(data.keys, List.of()));
         client("count", EXISTS, (client, data) -> data.expect(client.count(data.query())));
         client("copy", MGET, (client, data) -> {
             try (var copy = client.copy(data.prefix)) {
@@ -214,6 +222,39 @@ final class LibraryRows {
             data.expect(store.update(update).applied() ? data.keys.size() : 0);
         });
         embedded("deleteRange", UNLINK, (store, data) -> store.deleteRange(data.range()));
+    }
+
+    private interface TableCall {
+        void run(Database database, Table<String> table, List<Key> keys);
+    }
+
+    private void addDatabase(String library, Function<Servers, Database> open) {
+        String prefix = library + ".database().";
+        table(prefix + "getRows", MGET, open, (database, table, keys) -> database.getRows(table, keys));
+        table(
+                prefix + "put",
+                "SET $key1 v",
+                open,
+                (database, table, keys) -> database.put(table, keys.getFirst(), "v"));
+        table(
+                prefix + "transact",
+                "WATCH <$key#> ; " + MGET + " ; MULTI ; SET $key1 v ; EXEC",
+                open,
+                (database, table, keys) -> database.transact(transaction -> {
+                    var _ = transaction.getRows(table, keys);
+                    transaction.put(table, keys.getFirst(), "v");
+                }));
+    }
+
+    private void table(String title, String reference, Function<Servers, Database> open, TableCall call) {
+        add(title, reference, (servers, input) -> {
+            Table<String> table = open.apply(servers).table(input.key("table").replace(":", ""), Codec.STRING);
+            List<Key> keys = IntStream.range(0, input.size())
+                    .mapToObj(i -> Key.of("key" + i))
+                    .toList();
+            open.apply(servers).transact(transaction -> keys.forEach(key -> transaction.put(table, key, input.item())));
+            return new Trial(() -> call.run(open.apply(servers), table, keys));
+        });
     }
 
     private void client(String title, String reference, Call<VarveClient> call) {
