@@ -206,6 +206,11 @@ public final class Write {
         return command(Sender.SYSTEM).keys();
     }
 
+    /** See {@link Command#needsLevelTen}. */
+    public boolean needsLevelTen() {
+        return command(Sender.SYSTEM).needsLevelTen();
+    }
+
     /** A key that is changed more than once, perhaps as part of a range; null if there is none. */
     public byte @Nullable [] repeatedKey() {
         return RepeatedKey.of(changes.mutations(), operations);

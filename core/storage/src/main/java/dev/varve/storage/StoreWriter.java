@@ -90,6 +90,7 @@ public final class StoreWriter {
         levelDue = options.maxLevel();
         if (isFirstCall && !created && level() >= ClusterLevel.VERSION_0_7) {
             gapDue = NextGap.afterOpening(state);
+            state.gaps().announce(state.visibleRevision());
         }
     }
 

@@ -88,6 +88,13 @@ abstract class AppCases {
         return call("POST /v1/batch", "{'if':[{" + keys + ",'unchangedSince':'" + revision + "'}]}");
     }
 
+    /** Returns a batch that checks a key since a revision somewhat above the given one. */
+    static String checkBeyond(String revision) {
+        int number = revision.indexOf('-') + 1;
+        return "{\"if\":[{\"key\":\"a\",\"unchangedSince\":\"" + revision.substring(0, number)
+                + (Long.parseLong(revision.substring(number)) + 1000) + "\"}]}";
+    }
+
     @Test
     void aReadHasItsKeysAndRangesInTheOrderAsked() throws IOException {
         String written = put("a", "m/1", "m/7", "m/8", "z");
@@ -181,6 +188,22 @@ abstract class AppCases {
     }
 
     @Test
+    void aConditionCoversAllKeysOrALaterPage() throws IOException {
+        put("a", "m/1", "z");
+        put("m/7");
+        String page = read("{'ranges':[{'after':'a','limit':2}]}").header("varve-revision");
+        String all = read("{'ranges':[{}]}").header("varve-revision");
+        assertThat(check("'prefix':''", all).status()).isEqualTo(200);
+
+        put("z");
+        assertThat(check("'prefix':''", all).status()).isEqualTo(412);
+        assertThat(check("'start':'b','end':'m/8'", page).status()).isEqualTo(200);
+
+        put("m/2");
+        assertThat(check("'start':'b','end':'m/8'", page).status()).isEqualTo(412);
+    }
+
+    @Test
     void aKeyThatHasExpiredHasChanged() throws IOException {
         String revision = change("{'put':{'key':'m/7','value':'1','ttl':'1ms'}}");
         while (text(read("{'keys':['m/7']}")).contains("value")) {
@@ -251,6 +274,18 @@ abstract class AppCases {
 
         change("{'deleteRange':{'all':true}},{'put':{'key':'z','value':'1'}},{'put':{'key':'z','value':'2'}}");
         assertThat(entries()).isEqualTo("z=2");
+
+        change("{'put':{'key':'a','value':'1','ttl':'1ms'}},{'put':{'key':'a','value':'2'}},"
+                + "{'put':{'key':'z','value':'3'}},{'put':{'key':'z','value':'4','ttl':'1h'}}");
+        assertThat(entries()).isEqualTo("a=2,z=4*");
+    }
+
+    @Test
+    void aMergeThatAddsNothingHasTheAnswerOfVersion060() throws IOException {
+        String batch = "{'do':[{'merge':{'key':'a','type':'set','items':['1']}}]}";
+        ok("POST /v1/batch", batch);
+
+        assertThat(text(ok("POST /v1/batch", batch))).startsWith("{'revision':'");
     }
 
     @Test

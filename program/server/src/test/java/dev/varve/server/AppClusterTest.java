@@ -2,6 +2,7 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
@@ -40,6 +41,42 @@ class AppClusterTest extends AppCases {
     @Override
     InetSocketAddress node() {
         return cluster.http(HttpCluster.NODES.get(turn.incrementAndGet() % 3));
+    }
+
+    @Test
+    void watchesAndConditionsOverARestartOfAllNodes(@TempDir Path directory) throws IOException {
+        try (HttpCluster restarted = new HttpCluster(directory, options -> options)) {
+            restarted.startAll();
+            for (String node : HttpCluster.NODES) {
+                HttpCluster.until(
+                        "level 10",
+                        () -> restarted.server(node).served().replica().level() == ClusterLevel.HIGHEST);
+            }
+            String revision =
+                    restarted.call("a", "PUT /v1/key?key=a", null, "1").header("varve-revision");
+            restarted.stop("b");
+            restarted.stop("c");
+
+            String watch = "GET /v1/watch?timeout=200ms";
+            assertThat(restarted.status("a", watch, null, "")).isEqualTo(503);
+            try (RawClient client = new RawClient(restarted.http("a"))) {
+                Answer events = client.exchange(RawClient.head(watch, "Accept: text/event-stream\r\n"));
+                assertThat(events.status())
+                        .as("EventSource retries only after this")
+                        .isEqualTo(200);
+                assertThat(events.header("content-type")).isEqualTo("text/event-stream");
+                assertThat(text(events)).matches("data: \\{'end':\\{'code':'[a-z-]+'}}");
+                assertThat(events.text()).endsWith("}\n\n");
+            }
+
+            restarted.stop("a");
+            restarted.startAll();
+            assertThat(restarted
+                            .call("a", "POST /v1/batch", null, checkBeyond(revision))
+                            .text())
+                    .as("the files may be old copies")
+                    .contains("revision-too-old");
+        }
     }
 
     @Test

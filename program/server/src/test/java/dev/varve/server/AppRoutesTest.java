@@ -118,6 +118,28 @@ class AppRoutesTest extends AppCases {
                 .contains("'value':'x'", "'ttl':'3");
     }
 
+    /** The files may be an old copy, or a power cut may have taken the write that a client has read. */
+    @Test
+    void aLostRevisionIsTooOldBeforeTheFirstWrite(@TempDir Path directory) throws IOException {
+        ServerOptions options =
+                ServerOptions.builder(directory).http("127.0.0.1", 0).build();
+        VarveServer shared = server;
+        try {
+            String revision;
+            try (VarveServer first = VarveServer.start(options)) {
+                server = first;
+                revision = put("a");
+            }
+            try (VarveServer second = VarveServer.start(options)) {
+                server = second;
+                assertThat(call("POST /v1/batch", checkBeyond(revision)).text()).contains("revision-too-old");
+                assertThat(check("'key':'a'", revision).status()).isEqualTo(200);
+            }
+        } finally {
+            server = shared;
+        }
+    }
+
     /** Measures how often writes elsewhere fail a condition. The manual has these figures. */
     @Test
     void writesElsewhereFailAConditionOnlyAfterManyDeletesUnderItsPrefix() throws IOException {

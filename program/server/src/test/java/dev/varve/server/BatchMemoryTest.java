@@ -65,6 +65,27 @@ class BatchMemoryTest {
     }
 
     @Test
+    void theKeysOfAReadStayCountedWhileItWaitsForALongValue() throws IOException {
+        String value = "x".repeat(7 << 20);
+        String keys = "{\"keys\":[\"a\"" + ",\"none\"".repeat(2000) + "]}";
+        try (VarveServer server = start(Duration.ofHours(1));
+                RawClient client = new RawClient(server.httpAddress())) {
+            assertThat(client.exchange(RawClient.put("a", value)).status()).isEqualTo(200);
+            Accounts.awaitEmpty(server);
+            Allocator allocator = Accounts.of(server);
+            try (Account work = allocator.open(Purpose.WORK)) {
+                work.adopt(allocator.clientBytes() - (4 << 20));
+                client.send(RawClient.head("POST /v1/read", "Content-Length: " + keys.length() + "\r\n") + keys);
+                Eventually.until("the read waits", () -> allocator.isWanted(Purpose.REQUEST));
+
+                assertThat(allocator.usedBytes(Purpose.REQUEST)).isGreaterThan(2000 * 256);
+            }
+            assertThat(client.answer().text().replace(value, "x")).contains("\"value\":\"x\"", "null],");
+            Accounts.awaitEmpty(server);
+        }
+    }
+
+    @Test
     void aBatchThatWaitsInVainLeavesNoMemory() throws IOException {
         try (VarveServer server = start(Duration.ofSeconds(2));
                 RawClient client = new RawClient(server.httpAddress())) {

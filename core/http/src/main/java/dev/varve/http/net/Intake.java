@@ -282,6 +282,27 @@ public abstract class Intake {
         return true;
     }
 
+    /**
+     * Like {@link #withMemory}, for a request that needs a part of its reservation meanwhile. Returns false if the wait
+     * could deadlock.
+     *
+     * @param keptBytes that part, which must be {@linkplain RequestMemory#isLarge large}
+     */
+    public final boolean withMoreMemory(long wanted, long keptBytes, Runnable whenGranted) {
+        reduceLease(keptBytes);
+        if (growLease(wanted)) {
+            whenGranted.run();
+            return true;
+        } else if (!awaitLarger(wanted, keptBytes, whenGranted)) {
+            return false;
+        }
+        if (connection.isAnswering()) {
+            memory.waitingAnswers.add(this);
+        }
+        hurry();
+        return true;
+    }
+
     /** Lets the current request wait for an amount of a budget, which then belongs to the task. */
     final void await(FairBudget budget, Tenant tenant, long amount, Runnable whenGranted) {
         state = State.MEMORY;

@@ -1,6 +1,7 @@
 package dev.varve.http.routes;
 
 import dev.varve.service.ReadPool;
+import dev.varve.service.ServiceException;
 import dev.varve.service.keys.Download;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -124,14 +125,28 @@ final class AnswerStream {
         if (!connection.channel().isWritable()) {
             return;
         } else if (source.awaitsMemory()) {
-            awaitingMemory = true;
-            reader.releaseLease(); // A request that holds memory must not wait for more.
-            reader.withMemory(leaseBytes + source.memoryBytes(), () -> {
-                awaitingMemory = false;
-                produceNext();
-            });
+            awaitMemory(reader);
         } else {
             produceNext();
+        }
+    }
+
+    private void awaitMemory(RequestReader reader) {
+        awaitingMemory = true;
+        Runnable granted = () -> {
+            awaitingMemory = false;
+            produceNext();
+        };
+        long wantedBytes = leaseBytes + source.memoryBytes();
+        long keptBytes = request.body() == BodyRule.READ ? ReadHandler.keptBytes(leaseBytes) : 0;
+        if (keptBytes == 0) {
+            reader.releaseLease(); // A request that holds memory must not wait for more.
+            reader.withMemory(wantedBytes, granted);
+        } else if (!reader.withMoreMemory(wantedBytes, keptBytes, granted)) {
+            cancel();
+            ServiceException failure = new ServiceException(
+                    ServiceException.Kind.OVERLOADED, "there is not enough memory for a long value of the read");
+            connection.keys().streamFailed(this, failure);
         }
     }
 

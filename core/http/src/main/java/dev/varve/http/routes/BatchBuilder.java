@@ -253,7 +253,6 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     private void put(byte[] key, byte[] value, Expiry expiry) {
         add(key, value.length, COMPUTED_BYTES);
-
         write.add(new Operation.Set(key, value, expiry));
     }
 
@@ -312,7 +311,6 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     private void increment(byte[] key, long by, Expiry ifNew) {
         add(key, COUNTER_BYTES_MAX, COMPUTED_BYTES);
         increments.set(write.size());
-
         write.increment(key, by, ifNew);
     }
 
@@ -325,7 +323,6 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     @Override
     public void deleteRange(byte @Nullable [] prefix, byte @Nullable [] start, byte @Nullable [] end, boolean all) {
-
         if (++ranges > RANGES_MAX) {
             throw Limits.tooManyEntries("The batch deletes more than " + RANGES_MAX + " ranges.", "");
         }

@@ -57,7 +57,7 @@ final class BatchEndpoint {
             Write write,
             BitSet increments) {
         StringBuilder json = new StringBuilder(64 + 3 * write.size()).append('{');
-        if (exchange.revision() > 0) {
+        if (exchange.revision() > 0 || !write.needsLevelTen()) { // Version 0.6.0 promises one for each of its batches.
             json.append("\"revision\":\"")
                     .append(answers.token(exchange.revision()))
                     .append("\",");

@@ -119,6 +119,7 @@ public enum BodyRule {
             return Limits.bodyTooLarge(actualBytes, ReadJson.BODY_BYTES_MAX, "Send several reads");
         }
     },
+
     /** The body is a batch as JSON. Memory holds its text, the strings, and the arrays of keys and values. */
     BATCH {
         @Override

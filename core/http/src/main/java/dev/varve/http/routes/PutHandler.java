@@ -70,7 +70,6 @@ record PutHandler(
 
     /** Sets the key to an upload whose pieces are stored, and closes the upload afterwards. */
     void finish(HttpConnection connection, Request request, Upload upload, int length) {
-
         Write write = conditional(connection, new Write().add(upload.finish(expiry)));
         Exchange exchange = new Exchange(connection, request, 0, terms.durability(), answer);
         exchange.submitted(write, length, connection.loop().now());

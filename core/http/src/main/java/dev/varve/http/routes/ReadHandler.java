@@ -56,6 +56,12 @@ final class ReadHandler implements MultiReader {
         return 3 * bodyBytes + OBJECTS_BYTES * named + (bodyBytes > SMALL_BODY_BYTES_MAX ? KeyHandler.RANGE_BYTES : 0);
     }
 
+    /** Returns how much of its lease the keys of a large body keep while the answer waits for memory; otherwise 0. */
+    static long keptBytes(long leaseBytes) {
+        long bytes = leaseBytes - KeyHandler.RANGE_BYTES;
+        return bytes > memoryBytes(SMALL_BODY_BYTES_MAX) ? bytes : 0;
+    }
+
     private void begin(byte[] body) {
         smallBytes =
                 body.length > SMALL_BODY_BYTES_MAX ? 0 : connection.reader().leaseBytes();

@@ -57,6 +57,13 @@ final class LeaderGap {
         ofStart = due;
     }
 
+    /** Called before this node decides commands as a leader. Conditions may come before its first entry. */
+    void leads() {
+        if (!continuous) {
+            state.gaps().announce(state.visibleRevision());
+        }
+    }
+
     /** Returns whether {@link #applies} still needs to be called. */
     boolean followsEntries() {
         return !continuous;

@@ -525,6 +525,7 @@ public final class ReplicaNode implements AutoCloseable {
             haste.led();
             String name = options.identity().node();
             leader.set(name);
+            gap.leads();
             leadingTerm = term;
             listener.leader(name);
             listener.leading(term);

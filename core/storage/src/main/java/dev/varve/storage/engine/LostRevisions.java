@@ -6,7 +6,7 @@ import dev.varve.storage.format.RevisionGap;
 
 /**
  * Tells whether a store may have lost the write of a revision: by its {@linkplain RevisionGap gaps}, and by the gap
- * that a recovered shard has yet to apply. No method blocks, and any thread may ask.
+ * that a recovered shard or a restarted store has yet to apply. No method blocks, and any thread may ask.
  */
 public final class LostRevisions {
 
@@ -17,7 +17,12 @@ public final class LostRevisions {
      * revisions before the {@link #end}, since its locks tell other shards only that number.
      */
     public static boolean contain(StateMachine state, long revision) {
-        return state.shard() != 0 ? revision < end(state) : state.gaps().around(revision) != null;
+        if (state.shard() != 0) {
+            return revision < end(state);
+        }
+        // In this order, since a gap is known before it is visible.
+        return state.gaps().isAnnounced(revision, state.visibleRevision())
+                || state.gaps().around(revision) != null;
     }
 
     /** Returns a revision from which on none is lost. */

@@ -34,6 +34,9 @@ public final class RevisionGaps {
     /** The gaps of the shards that merges have taken keys from. */
     private volatile LostSpans ofSources = LostSpans.NONE;
 
+    /** The start of the last gap that was {@linkplain #announce announced}, or -1. */
+    private volatile long announcedStart = -1;
+
     /** Reads the rows of a store. If they are damaged, all revisions before the present one count as lost. */
     public void load(RangeReader rows) {
         try {
@@ -111,6 +114,16 @@ public final class RevisionGaps {
         if (!ofSource.isEmpty()) {
             ofSources.with(ofSource.spans().stream(), GAPS_MAX).addTo(frames);
         }
+    }
+
+    /** Notes that the next write will record a gap behind the visible revision. */
+    public void announce(long visibleRevision) {
+        announcedStart = visibleRevision;
+    }
+
+    /** Returns whether a revision lies in a gap that is announced, but not visible yet. */
+    public boolean isAnnounced(long revision, long visibleRevision) {
+        return visibleRevision <= announcedStart && announcedStart < revision;
     }
 
     /** Returns whether a gap has been applied. */
