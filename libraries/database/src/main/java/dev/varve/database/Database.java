@@ -104,7 +104,9 @@ public final class Database implements Tables {
 
     /** Returns false if reads of different moments may have made the function throw. */
     private static boolean isFinal(Transaction tx, Throwable thrown) {
-        if (thrown instanceof DatabaseException failure && failure.kind() != Kind.UNREADABLE) {
+        if (thrown instanceof DatabaseException failure
+                && failure.kind() != Kind.UNREADABLE
+                && failure.kind() != Kind.REFUSED) {
             tx.abandon();
             return true;
         }

@@ -80,8 +80,16 @@ public final class Locks {
     private @Nullable Lock take(byte[] key, String value, Duration ttl) {
         byte[] holder = Texts.encode(UUID.randomUUID() + " " + value);
         long sentNanos = backend.nanoTime();
-        Backend.Outcome outcome =
-                backend.commit(List.of(new Condition.Absent(key)), List.of(new Mutation.Put(key, holder, ttl)));
+        Backend.Outcome outcome;
+        try {
+            outcome = backend.commit(List.of(new Condition.Absent(key)), List.of(new Mutation.Put(key, holder, ttl)));
+        } catch (DatabaseException e) {
+            if (e.kind() == DatabaseException.Kind.OUTCOME_UNKNOWN) {
+                // The store may have a lock that nobody holds, as after the interrupt of a waiter.
+                new Lock(backend, key, holder, ttl, 0, sentNanos).close();
+            }
+            throw e;
+        }
         if (!outcome.isApplied()) {
             return null;
         }

@@ -351,6 +351,23 @@ abstract class DatabaseContract {
     }
 
     @Test
+    void aRefusalThatFollowsFromReadsOfTwoMomentsIsNotReported() {
+        putPair(0);
+        store.put("t/left/!i=a9!", "nine");
+        AtomicBoolean first = new AtomicBoolean(true);
+
+        List<Long> seen = db.transactAndGet(tx -> {
+            List<Long> pair = readPair(tx, first);
+            if (!pair.getFirst().equals(pair.getLast())) {
+                db.increment(left, NINE, 1); // Every store refuses this.
+            }
+            return pair;
+        });
+
+        assertThat(seen).containsExactly(1L, 1L);
+    }
+
+    @Test
     void conflictsEndAtTheTimeout() {
         assertFails(
                 Kind.CONFLICT,

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.client.Change;
 import dev.varve.client.ClientOptions;
+import dev.varve.client.CollectionPart;
 import dev.varve.client.ConditionFailedException;
 import dev.varve.client.Entry;
 import dev.varve.client.PutOptions;
@@ -16,10 +17,12 @@ import dev.varve.client.ToolClient;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
+import dev.varve.database.Codec;
 import dev.varve.database.Database;
 import dev.varve.database.DatabaseException.Kind;
 import dev.varve.database.Key;
 import dev.varve.database.Range;
+import dev.varve.database.Table;
 import dev.varve.examples.Tickets;
 import dev.varve.protocol.NewSecret;
 import java.io.IOException;
@@ -27,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -89,6 +93,39 @@ class ServerDatabaseTest extends DatabaseContract {
             gateway.losesNextBatch.set(true);
             assertFails(Kind.OUTCOME_UNKNOWN, () -> addOneToThreeRows(impatient.database()));
             assertThat(db.page(left, Range.all(), 3).values()).containsExactly(2L, 3L, 4L);
+        }
+    }
+
+    @Test
+    void aLockWhoseAnswerIsLostIsReleased() throws IOException {
+        try (Gateway gateway = new Gateway(store.urls());
+                VarveClient impatient = VarveClient.connect(
+                        gateway.url(), ClientOptions.defaults().withRetryFor(Duration.ZERO))) {
+            gateway.losesNextBatch.set(true);
+
+            assertFails(
+                    Kind.OUTCOME_UNKNOWN,
+                    () -> impatient.database().locks("t/locks").lock(ONE, HOUR));
+
+            assertThat(db.get(locks.holders(), ONE)).isNull();
+        }
+    }
+
+    @Test
+    void aCollectionIsNoRowOnEitherStore(@TempDir Path directory) {
+        Table<String> texts = db.table("t/texts", Codec.STRING);
+        Consumer<Database> check = database -> {
+            assertFails(Kind.REFUSED, () -> database.get(texts, ONE));
+            assertFails(Kind.REFUSED, () -> database.page(texts, Range.all(), 1));
+        };
+        try (TestStore server = TestStore.server(directory);
+                VarveClient client = VarveClient.connect(server.urls())) {
+            client.write(new WriteBatch()
+                    .put(new CollectionPart(texts.storedKey(ONE), "set", 0, List.of(List.of(A)), null)));
+            check.accept(server.db());
+        }
+        try (TestStore embedded = TestStore.embedded(directory)) {
+            check.accept(embedded.db());
         }
     }
 
