@@ -7,6 +7,8 @@ import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.restore.Restore;
+import dev.varve.database.Key;
+import dev.varve.database.Lock;
 import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.CompactedException;
 import dev.varve.storage.Store;
@@ -82,6 +84,36 @@ class BackupsTest {
             assertThatThrownBy(() -> again.changes(lost))
                     .isInstanceOf(CompactedException.class)
                     .hasMessageContaining("lost");
+        }
+    }
+
+    @Test
+    void theTokenOfALockRisesAcrossARestore(@TempDir Path directory) throws IOException {
+        Path repository = directory.resolve("repository");
+        Backups.Result backup;
+        long lost;
+        try (EmbeddedStore store = EmbeddedStore.open(directory.resolve("data"), StoreOptions.defaults())) {
+            nextToken(store);
+            backup = Backups.create(store, repository);
+            nextToken(store);
+            lost = nextToken(store);
+        }
+        Environment system = Environment.system();
+        Path restored = directory.resolve("restored");
+        Restore.run(
+                OpenRepository.open(new DirectoryRepository(system, repository), null),
+                system,
+                restored,
+                Moment.parse(backup.name()));
+
+        try (EmbeddedStore again = EmbeddedStore.open(restored, StoreOptions.defaults())) {
+            assertThat(nextToken(again)).isGreaterThan(lost);
+        }
+    }
+
+    private static long nextToken(EmbeddedStore store) {
+        try (Lock lock = store.database().locks("locks").lock(Key.of("job"), Duration.ofHours(1))) {
+            return lock.token();
         }
     }
 }
