@@ -73,6 +73,7 @@ public final class NamedReads implements Miss.Listener {
      * Looks up all these keys and rows in memory, so that the event loop reads their misses together. Returns whether
      * the request should wait for that, rather than go to the read pool.
      */
+    @SuppressWarnings("exports") // Only modules that may use the files call it.
     public boolean noteMisses(StoredKeys stored, DirectReads reads) {
         if (named.size() > AHEAD_MAX || !reads.mayAwait()) {
             return false;
