@@ -9,6 +9,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.varve.replication.Loggers;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberAddresses;
 import dev.varve.replication.reconfiguration.MemberChange;
@@ -16,7 +17,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** Nodes that were told of some of the others only. */
 @Tag("proof")
@@ -52,7 +52,7 @@ class MemberAddressesTest {
 
     @Test
     void aFlushThatGetsNoThreadIsRepeatedWithoutAWarning() throws Exception {
-        Logger logger = (Logger) LoggerFactory.getLogger(MemberAddresses.class);
+        Logger logger = Loggers.of(MemberAddresses.class);
         ListAppender<ILoggingEvent> log = new ListAppender<>();
         log.start();
         logger.addAppender(log);

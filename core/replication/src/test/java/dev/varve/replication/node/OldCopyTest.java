@@ -8,6 +8,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
+import dev.varve.replication.Loggers;
 import dev.varve.replication.raft.KnownProgress;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.storage.Store;
@@ -19,7 +20,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.slf4j.LoggerFactory;
 
 /** A node starts on an old copy of its files, and has forgotten a write that it has confirmed. */
 @Timeout(180)
@@ -28,7 +28,7 @@ class OldCopyTest {
 
     private static final byte[] KEY = "confirmed".getBytes(UTF_8);
 
-    private final Logger logger = (Logger) LoggerFactory.getLogger(KnownProgress.class);
+    private final Logger logger = Loggers.of(KnownProgress.class);
     private final List<String> warnings = new CopyOnWriteArrayList<>();
     private final AppenderBase<ILoggingEvent> log = new AppenderBase<>() {
         @Override

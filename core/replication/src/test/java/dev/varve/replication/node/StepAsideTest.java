@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.varve.replication.Loggers;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.reconfiguration.MemberChange;
@@ -21,7 +22,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 /** When {@link ServedStore#stepAside} returns, the node follows another leader, if one can be elected. */
 @Tag("proof")
@@ -62,7 +62,7 @@ class StepAsideTest {
 
     @Test
     void theLastNodeTransfersNothing() throws Exception {
-        Logger logger = (Logger) LoggerFactory.getLogger(ReplicatedStore.class);
+        Logger logger = Loggers.of(ReplicatedStore.class);
         Level level = logger.getLevel();
         ListAppender<ILoggingEvent> log = new ListAppender<>();
         log.start();

@@ -6,19 +6,19 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.varve.replication.Loggers;
 import dev.varve.replication.raft.Transfers.Transfer;
 import dev.varve.testkit.Eventually;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.slf4j.LoggerFactory;
 
 class SteppingDownTest {
 
     @Test
     @Tag("proof")
     void aLeaderLogsWhyItStepsDown() throws Exception {
-        Logger logger = (Logger) LoggerFactory.getLogger(ReplicaStateMachine.class);
+        Logger logger = Loggers.of(ReplicaStateMachine.class);
         Level level = logger.getLevel();
         ListAppender<ILoggingEvent> log = new ListAppender<>();
         log.list = new CopyOnWriteArrayList<>();

@@ -8,6 +8,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import dev.varve.replication.Loggers;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.ClusterNode;
@@ -46,7 +47,6 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.slf4j.LoggerFactory;
 
 /** Members that need entries that no log has any more. */
 @Timeout(180)
@@ -399,7 +399,7 @@ class CatchUpTest {
 
     @Test
     void aNodeWithoutSpaceForACheckpointSaysSoOnceAndGoesOnWhenThereIsSome() throws Exception {
-        Logger logger = (Logger) LoggerFactory.getLogger(StateFetcher.class);
+        Logger logger = Loggers.of(StateFetcher.class);
         Level level = logger.getLevel();
         ListAppender<ILoggingEvent> log = new ListAppender<>();
         log.list = Collections.synchronizedList(log.list);
