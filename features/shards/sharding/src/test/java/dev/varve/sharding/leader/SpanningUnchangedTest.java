@@ -90,7 +90,8 @@ class SpanningUnchangedTest {
             long until = cluster.nanos + Duration.ofMillis(500).toNanos();
             cluster.dropped = (_, request) -> request instanceof ShardRequest.Prepare && cluster.nanos < until;
 
-            assertThat(write(new Write().ifAbsent(bytes("a")).onlyIf(new Unchanged(range, revision))).failedCondition)
+            Write prepared = new Write().ifAbsent(bytes("a")).onlyIf(new Unchanged(range, revision));
+            assertThat(write(prepared.put(bytes("a"), bytes("1"))).failedCondition)
                     .isEqualTo(1);
         }
     }
