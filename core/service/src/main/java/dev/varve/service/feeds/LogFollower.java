@@ -137,7 +137,7 @@ public final class LogFollower implements AutoCloseable {
 
     /**
      * Runs a task once the listener has got every write of some keys that was answered before this call, on whatever
-     * node. Only a spanning write may come later.
+     * node. Only a spanning write that is {@linkplain RangeLogs.Confirmed#inDoubt in doubt} may come later.
      *
      * @param keys returns at least one range. It is not called if one log has all keys
      * @param task receives null, or why no leader has confirmed that in time

@@ -20,8 +20,19 @@ import org.jspecify.annotations.Nullable;
  */
 public interface RangeLogs {
 
-    /** A revision of a range that has all writes which were answered before some moment, and its keys then. */
-    record Confirmed(long revision, Descriptor range) {}
+    /**
+     * A revision of a range that has all writes which were answered before some moment, and its keys then.
+     *
+     * @param inDoubt covers the keys of the writes across ranges that wait long for their outcome; null if none does.
+     *     Such a write may have been answered, although the revision lacks it
+     */
+    record Confirmed(
+            long revision, Descriptor range, @Nullable KeyRange inDoubt) {
+
+        public Confirmed(long revision, Descriptor range) {
+            this(revision, range, null);
+        }
+    }
 
     /** Receives the position at which a watch begins. It is called once, on any thread. */
     interface Start {
@@ -47,7 +58,7 @@ public interface RangeLogs {
 
     /**
      * Finds the ranges with some keys, and for each a revision that has all writes which were answered before this
-     * call. A write across ranges may be only prepared there.
+     * call.
      *
      * @param then receives the ranges, or none and the failure; on any thread
      */

@@ -741,6 +741,27 @@ class ShardedReadsTest {
         }
     }
 
+    /** The client of a prepared write may have its answer, so a watch from now must not report that write. */
+    @Test
+    void aWatchFromNowBeginsAfterThePreparedWritesOfItsKeys() throws IOException {
+        String node = cluster.without(cluster.shardOf("b"));
+        AttemptId attempt = prepare("b");
+        CompletableFuture<WatchClient> begun = async(() -> new WatchClient(cluster.http(node), "?prefix=b"));
+        try (WatchClient other = new WatchClient(cluster.http(node), "?prefix=c");
+                WatchClient hasty = new WatchClient(cluster.http(node), "?prefix=b&timeout=1500ms")) {
+            assertThat(other.status()).isEqualTo(200);
+            assertThat(hasty.status()).isEqualTo(503);
+        } finally {
+            commit(attempt, "b");
+        }
+        try (WatchClient watch = begun.join()) {
+            assertThat(watch.status()).isEqualTo(200);
+            watch.line();
+            redis(node, "SET", "b", "later");
+            assertThat(watch.line()).contains("later");
+        }
+    }
+
     private static long revisionOf(Answer answer, String header) {
         String token = Objects.requireNonNull(answer.header(header)).replace("\"", "");
         return Objects.requireNonNull(RevisionToken.parse(token)).revision();

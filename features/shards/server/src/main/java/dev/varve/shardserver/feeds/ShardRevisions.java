@@ -15,10 +15,12 @@ import dev.varve.sequencer.sharing.Tenant;
 import dev.varve.service.feeds.FeedRpc;
 import dev.varve.service.feeds.RangeLogs.Confirmed;
 import dev.varve.service.feeds.Refusal;
+import dev.varve.sharding.protocol.PreparedKeys;
 import dev.varve.sharding.protocol.ShardCalls;
 import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.ShardParts;
+import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -40,11 +42,15 @@ final class ShardRevisions {
             MessageIds.FEED_REVISION,
             Codec.ofFields(BodyWriter::i64, BodyReader::i64),
             Codec.ofFields(
-                    (out, now) -> out.i64(now.revision()).longBytes(now.range().encode()),
-                    in -> new Confirmed(in.i64(), Descriptor.decode(in.longBytes()))));
+                    ShardRevisions::write,
+                    in -> new Confirmed(
+                            in.i64(), Descriptor.decode(in.longBytes()), in.hasMore() ? in.range() : null)));
 
     /** Stands for a revision in a question that asks for a ReadIndex round. */
     static final long CURRENT = -1;
+
+    /** A prepared write is in doubt after so long. Confirmations then no longer wait for it. */
+    private static final long PREPARED_MILLIS_MAX = FeedRpc.WAIT_MILLIS_MAX / 2;
 
     /** A node raises a shard at most 20 times a second. */
     private static final long RAISE_MILLIS = 50;
@@ -86,26 +92,53 @@ final class ShardRevisions {
         this.shard = shard;
     }
 
+    private static BodyWriter write(BodyWriter out, Confirmed now) {
+        out.i64(now.revision()).longBytes(now.range().encode());
+        return now.inDoubt() == null ? out : out.range(now.inDoubt());
+    }
+
     /** Answers a node, which may be this one. It leaves the thread that applies entries, whose users may be old. */
     static CompletableFuture<Confirmed> answer(ShardLogs logs, ShardReplica replica, long after) {
         if (!replica.isServing()) {
             throw new Refusal();
         }
         long deadlineNanos = logs.peers().in(FeedRpc.WAIT_MILLIS_MAX).nanos();
-        CompletableFuture<Empty> reached = after == CURRENT
+        CompletableFuture<@Nullable KeyRange> reached = after == CURRENT
                 ? Tasks.future(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, done))
-                : Tasks.future(done -> replica.awaitRevision(after + 1, deadlineNanos, done));
+                        .thenCompose(_ ->
+                                afterPrepared(logs, ShardParts.view(replica).prepared()))
+                : Tasks.future(done -> replica.awaitRevision(after + 1, deadlineNanos, done))
+                        .thenApply(_ -> null);
         return reached.handleAsync(
-                (_, failure) -> {
+                (inDoubt, failure) -> {
                     long revision = replica.store().revision();
                     if (after == CURRENT
                             ? failure != null || ShardLogs.isFrozen(replica)
                             : failure != null && !replica.isServing()) {
                         throw new Refusal();
                     }
-                    return new Confirmed(revision, ShardParts.view(replica).descriptor());
+                    return new Confirmed(revision, ShardParts.view(replica).descriptor(), inDoubt);
                 },
                 step -> logs.later(step, 0));
+    }
+
+    /**
+     * Waits for the writes that are prepared by now, since their clients may have been answered. The result covers the
+     * keys that are in doubt, or is null.
+     */
+    private static CompletableFuture<@Nullable KeyRange> afterPrepared(ShardLogs logs, PreparedKeys prepared) {
+        CompletableFuture<@Nullable KeyRange> result = new CompletableFuture<>();
+        Runnable cancel = prepared.await(KeyRange.all(), () -> result.complete(null));
+        if (!result.isDone()) {
+            PreparedKeys.Waiting oldest = prepared.oldest();
+            long ageMillis = oldest == null ? 0 : oldest.age().toMillis();
+            Runnable giveUp = () -> {
+                cancel.run();
+                result.complete(prepared.hull());
+            };
+            logs.later(giveUp, Math.max(0, PREPARED_MILLIS_MAX - ageMillis));
+        }
+        return result;
     }
 
     /** Runs a task when a replica has passed a revision, and within some seconds anyway. */

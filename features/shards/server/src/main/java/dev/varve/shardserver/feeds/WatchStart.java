@@ -75,6 +75,16 @@ final class WatchStart {
     }
 
     private void place(List<RangeLogs.Confirmed> shards) {
+        for (RangeLogs.Confirmed shard : shards) {
+            if (position == LogFeed.NOW
+                    && shard.inDoubt() != null
+                    && shard.inDoubt().overlaps(keys)) {
+                askAgain("a write across shards has locked keys of shard "
+                        + shard.range().id() + ", and its outcome"
+                        + " is open. Try again when all its shards have a leader (`varve shards list`)");
+                return;
+            }
+        }
         long highest = highest(shards);
         position = position == LogFeed.NOW ? highest : position;
         List<RangeLogs.Confirmed> lower =
@@ -122,11 +132,14 @@ final class WatchStart {
     }
 
     private void askAgain(RangeLogs.Confirmed lower) {
+        askAgain("shard " + lower.range().id() + " did not reach the requested revision before the deadline; it is at"
+                + " revision " + lower.revision());
+    }
+
+    /** @param why the message of the refusal, if no time is left */
+    private void askAgain(String why) {
         if (deadlineNanos - logs.nanos() <= TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
-            outcome.refused(new ServiceException(
-                    ServiceException.Kind.NO_LEADER,
-                    "shard " + lower.range().id() + " did not reach the requested revision before the deadline; it is"
-                            + " at revision " + lower.revision()));
+            outcome.refused(new ServiceException(ServiceException.Kind.NO_LEADER, why));
             return;
         }
         long pause = pauseMillis;

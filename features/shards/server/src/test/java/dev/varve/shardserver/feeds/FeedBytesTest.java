@@ -58,6 +58,10 @@ class FeedBytesTest {
         question("question for a round", ShardRevisions.REVISION, ShardRevisions.CURRENT);
         question("question for a later revision", ShardRevisions.REVISION, 3L);
         answer("revision", ShardRevisions.REVISION, new RangeLogs.Confirmed(4, Descriptor.UNSHARDED));
+        answer(
+                "revision with keys in doubt",
+                ShardRevisions.REVISION,
+                new RangeLogs.Confirmed(4, Descriptor.UNSHARDED, new KeyRange(bytes("b"), null)));
         GoldenFile.compare("feeds.txt", lines.toString());
     }
 

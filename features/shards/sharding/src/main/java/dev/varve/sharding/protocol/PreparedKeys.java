@@ -1,6 +1,7 @@
 package dev.varve.sharding.protocol;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.sequencer.RangeSet;
 import dev.varve.sequencer.shards.AttemptId;
 import dev.varve.sequencer.shards.Descriptor;
 import dev.varve.sequencer.shards.PreparedRow;
@@ -237,6 +238,22 @@ public final class PreparedKeys {
     /** Returns the number of prepared rows. */
     public synchronized int count() {
         return open.size();
+    }
+
+    /** Returns the smallest range with the keys of all prepared rows, or null if there are none. */
+    public synchronized @Nullable KeyRange hull() {
+        List<KeyRange> parts = new ArrayList<>();
+        for (Row row : open.values()) {
+            List<byte[]> keys = row.locks.keys();
+            if (!keys.isEmpty()) {
+                parts.add(KeyRange.closed(keys.getFirst(), keys.getLast()));
+            }
+            parts.addAll(row.locks.ranges());
+        }
+        List<KeyRange> union = new RangeSet(parts).ranges();
+        return union.isEmpty()
+                ? null
+                : new KeyRange(union.getFirst().start(), union.getLast().end());
     }
 
     /** Returns the oldest prepared row, or null. Its age counts from when this replica has applied or loaded it. */
