@@ -52,11 +52,12 @@ final class KeyScan {
 
     /** Notes that the command has deleted a range that is not empty. */
     void deleted(KeyRange range) {
-        writtenIn(range).clear();
+        keysIn(written, range).clear();
     }
 
-    private NavigableSet<byte[]> writtenIn(KeyRange range) {
-        NavigableSet<byte[]> from = range.start() == null ? written : written.tailSet(range.start(), true);
+    /** Returns a view of the keys in a range that is not empty. */
+    static NavigableSet<byte[]> keysIn(NavigableSet<byte[]> keys, KeyRange range) {
+        NavigableSet<byte[]> from = range.start() == null ? keys : keys.tailSet(range.start(), true);
         return range.end() == null ? from : from.headSet(range.end(), false);
     }
 
@@ -65,7 +66,7 @@ final class KeyScan {
         if (range.isEmpty()) {
             return true;
         }
-        Iterator<byte[]> own = writtenIn(range).iterator();
+        Iterator<byte[]> own = keysIn(written, range).iterator();
         byte[] next = own.hasNext() ? own.next() : null;
         long absent = 0;
         try (StoredCursor cursor = prior.scan(range).pausing()) {

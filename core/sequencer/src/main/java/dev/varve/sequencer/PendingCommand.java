@@ -94,7 +94,10 @@ public final class PendingCommand implements WriteCallback {
     private @Nullable RangeSet rangeSet;
 
     /** Those of them that it may delete. */
-    List<KeyRange> deletable;
+    private List<KeyRange> deletable;
+
+    /** The union of those; null until it is needed. */
+    private @Nullable RangeSet deletableSet;
 
     /** How many runs have stopped to {@linkplain #claim claim} ranges. */
     int claimStops;
@@ -291,6 +294,14 @@ public final class PendingCommand implements WriteCallback {
         return union;
     }
 
+    /** Returns the union of the ranges that it may delete. For its run. */
+    RangeSet deletable() {
+        if (deletableSet == null) {
+            deletableSet = new RangeSet(deletable);
+        }
+        return deletableSet;
+    }
+
     /** Returns how many runs were started. */
     public int runs() {
         return runs;
@@ -485,6 +496,7 @@ public final class PendingCommand implements WriteCallback {
     /** Adds a range that a stopped run has tried to delete. The command must enter its queues again. */
     void use(KeyRange range) {
         deletable = Stream.concat(deletable.stream(), Stream.of(range)).toList();
+        deletableSet = null;
         ranges = Stream.concat(ranges.stream(), Stream.of(range)).toList();
         rangeSet = null;
     }

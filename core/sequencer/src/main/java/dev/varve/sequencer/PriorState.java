@@ -325,7 +325,7 @@ final class PriorState extends RunMemory {
 
     /** Stops the run unless its command holds a range, and so may delete it. */
     void requireRange(KeyRange range) {
-        if (!command.deletable.contains(range) && !command.deletable.contains(KeyRange.all())) {
+        if (!command.deletable().encloses(range)) {
             wantedRange = range;
             throw stop(Wait.TURN);
         }
@@ -823,7 +823,7 @@ final class PriorState extends RunMemory {
      * @param isNew whether the run has created the collection
      */
     boolean mayWritePieces(byte[] key, boolean isNew) {
-        return (isNew || !spans()) && command.deletable.stream().noneMatch(range -> range.contains(key));
+        return (isNew || !spans()) && !command.deletable().contains(key);
     }
 
     /** Returns the generations under which the run may have written pieces in this shard. */

@@ -7,7 +7,10 @@ import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The union of some ranges of keys. A lookup is a binary search, since one command may have thousands. Immutable. */
+/**
+ * The union of some ranges of keys. A lookup is a binary search, since one command may have thousands. Thread-safe as
+ * long as nobody adds a range.
+ */
 public final class RangeSet {
 
     private static final Comparator<KeyRange> BY_START = Comparator.comparing(RangeSet::start, Arrays::compareUnsigned);
@@ -19,15 +22,25 @@ public final class RangeSet {
 
     public RangeSet(List<KeyRange> parts) {
         List<KeyRange> sorted = new ArrayList<>(parts);
-        sorted.removeIf(KeyRange::isEmpty);
         sorted.sort(BY_START);
-        for (KeyRange range : sorted) {
-            if (ranges.isEmpty() || !reaches(ranges.getLast(), start(range))) {
-                ranges.add(range);
-            } else if (!reaches(ranges.getLast(), range.end())) {
-                ranges.add(new KeyRange(ranges.removeLast().start(), range.end()));
-            }
+        sorted.forEach(this::add);
+    }
+
+    /** Adds a range, and joins it with those that it touches. */
+    void add(KeyRange range) {
+        if (range.isEmpty()) {
+            return;
         }
+        int from = firstEndingAfter(start(range));
+        from -= from > 0 && reaches(ranges.get(from - 1), start(range)) ? 1 : 0;
+        int to = from;
+        while (to < ranges.size() && reaches(range, start(ranges.get(to)))) {
+            to++;
+        }
+        KeyRange first = to > from && BY_START.compare(ranges.get(from), range) <= 0 ? ranges.get(from) : range;
+        KeyRange last = to > from && reaches(ranges.get(to - 1), range.end()) ? ranges.get(to - 1) : range;
+        ranges.subList(from, to).clear();
+        ranges.add(from, new KeyRange(first.start(), last.end()));
     }
 
     /** Returns the ranges of the union, in order. */

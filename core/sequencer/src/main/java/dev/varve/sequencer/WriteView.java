@@ -130,10 +130,8 @@ final class WriteView extends LimitedView {
     private boolean putsHead;
     private boolean removes;
 
-    private List<KeyRange> deletedRanges = List.of();
-
-    /** The ranges that the current step has deleted. */
-    private List<KeyRange> stepRanges = List.of();
+    /** Null until a range is deleted. From then on it is notified of each changed key. */
+    private @Nullable DeletedRanges deletedRanges;
 
     private List<Message> messages = List.of();
     private final DeadlineFrames deadlines = new DeadlineFrames();
@@ -385,13 +383,7 @@ final class WriteView extends LimitedView {
     }
 
     private boolean isInDeletedRange(byte[] key) {
-        for (int i = 0; i < deletedRanges.size(); i++) {
-            KeyRange range = deletedRanges.get(i);
-            if (range.contains(key)) {
-                return true;
-            }
-        }
-        return false;
+        return deletedRanges != null && deletedRanges.contains(key);
     }
 
     @Override
@@ -508,6 +500,9 @@ final class WriteView extends LimitedView {
     /** Sets the change of a key. Returns whether it is the first one in this step. */
     private boolean set(HeldKey name, Change change) {
         Change before = changes.put(name, change);
+        if (before == null && deletedRanges != null) {
+            deletedRanges.changed(name.key);
+        }
         int rows = deadlineRows(change) - (before == null ? 0 : deadlineRows(before));
         deadlineBytes += (long) rows * (DEADLINE_ROW_BYTES + name.key.length);
         boolean isFirst = before == null || before.isLogged;
@@ -581,12 +576,12 @@ final class WriteView extends LimitedView {
         }
         prior.requireRange(range);
         prior.replaces(range);
-        prior.spend(1 + changes.size() + deletedRanges.size(), 0);
-        changes.entrySet().removeIf(change -> {
-            boolean isDeleted = range.contains(change.getKey().key);
-            countWritten(isDeleted ? -change.getValue().stringBytes() : 0);
-            return isDeleted;
-        });
+        List<byte[]> takenBack = deletedRanges().add(range);
+        prior.spend(1 + takenBack.size() + (opened == null ? 0 : opened.size()), 0);
+        for (byte[] key : takenBack) {
+            countWritten(
+                    -Objects.requireNonNull(changes.remove(new HeldKey(key))).stringBytes());
+        }
         if (scan != null) {
             scan.deleted(range);
         }
@@ -595,12 +590,16 @@ final class WriteView extends LimitedView {
                     .filter(collection -> range.contains(collection.name.key))
                     .forEach(this::discard);
         }
-        if (!deletedRanges.contains(range)) {
-            deletedRanges = with(deletedRanges, range);
+    }
+
+    private DeletedRanges deletedRanges() {
+        if (deletedRanges == null) {
+            DeletedRanges created = new DeletedRanges();
+            prior.spend(changes.size(), 0);
+            changes.keySet().forEach(name -> created.changed(name.key));
+            deletedRanges = created;
         }
-        if (!stepRanges.contains(range)) {
-            stepRanges = with(stepRanges, range);
-        }
+        return deletedRanges;
     }
 
     @Override
@@ -754,7 +753,8 @@ final class WriteView extends LimitedView {
 
     @Override
     long overheadBytes() {
-        long objects = (scan == null ? 2L : 3L) * changes.size() / 2 + (deadRows == null ? 0 : deadRows.count());
+        long halves = 2 + (scan == null ? 0 : 1) + (deletedRanges == null ? 0 : 1);
+        long objects = halves * changes.size() / 2 + (deadRows == null ? 0 : deadRows.count());
         return CHANGE_OBJECT_BYTES * objects + 2 * (keyBytes + deadlineBytes) + openedBytes + eventMemory();
     }
 
@@ -971,7 +971,6 @@ final class WriteView extends LimitedView {
         log(batch);
         countWritten(deadRowBytes());
         deadRows = null;
-        stepRanges = List.of();
         messages = List.of();
         Objects.requireNonNull(stepKeys).clear();
         deadlines.moveRowsTo(CollectionChanges.of(batch));
@@ -979,8 +978,8 @@ final class WriteView extends LimitedView {
     }
 
     private void log(WriteBatch batch) {
-        if (!stepRanges.isEmpty()) {
-            stepRanges.forEach(batch::deleteRange);
+        if (deletedRanges != null) {
+            deletedRanges.logTo(batch);
         }
         deadlines.addTo(batch);
         if (deadRows != null) {

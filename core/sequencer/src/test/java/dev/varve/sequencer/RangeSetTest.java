@@ -3,8 +3,10 @@ package dev.varve.sequencer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.KeyRange;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -20,6 +22,12 @@ class RangeSetTest {
                     .limit(random.nextInt(8))
                     .toList();
             RangeSet set = new RangeSet(parts);
+            RangeSet grown = new RangeSet(List.of());
+            parts.forEach(grown::add);
+            assertThat(grown.ranges()).isEqualTo(set.ranges());
+            assertThat(set.ranges().stream().gather(Gatherers.windowSliding(2)))
+                    .noneMatch(two -> two.size() == 2
+                            && Arrays.equals(two.get(0).end(), two.get(1).start()));
             for (int number = 0; number < KEYS; number++) {
                 byte[] key = key(number);
                 KeyRange other = range(random);
