@@ -3,7 +3,9 @@ package dev.varve.storage;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.io.ScanGuard;
+import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.ValuePart;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +30,25 @@ final class StoredKeyReader implements StoredKeys {
     @Override
     public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
         return read(Frames.USER, key, resident, headOrUpTo(lengthMax));
+    }
+
+    /** It also loads the longer values that a cursor would read ahead, since their reads follow. */
+    @Override
+    public List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
+        List<@Nullable Stored> all = new ArrayList<>(keys.size());
+        int loaded = 0;
+        for (int i = 0, bytes = 0; i < keys.size() && bytes < RangeReader.CHUNK_BYTES / 2; i++) {
+            Stored found = key(keys.get(i), lengthMax, i >= loaded);
+            if (i >= loaded && found != null && found.value() == null) {
+                List<byte[]> rest = keys.subList(i, keys.size());
+                int count = reader.prefetch(Frames.USER, rest, revision(), _ -> RangeReader.CHUNK_BYTES);
+                loaded = i + (count == 0 ? rest.size() : count);
+                found = key(keys.get(i), lengthMax, false);
+            }
+            all.add(found);
+            bytes += found == null || found.value() == null ? 0 : found.length();
+        }
+        return all;
     }
 
     /** Returns the result of {@link #part} for that of a read with a {@link ValuePart}. */

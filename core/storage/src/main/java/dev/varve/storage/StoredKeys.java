@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.versions.ValuePart;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -32,6 +33,15 @@ public interface StoredKeys {
     /** Reads a key. The result has the value if that is a head, or has at most {@code lengthMax} bytes. */
     @Nullable
     Stored key(byte[] key, int lengthMax, boolean resident);
+
+    /**
+     * Reads some keys as {@link #key} does, and waits for the disk or for other nodes only a few times.
+     *
+     * @return the results of the first keys; at least one
+     */
+    default List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
+        return Collections.singletonList(key(keys.getFirst(), lengthMax, false));
+    }
 
     /**
      * Reads a small part of a long string, from one offset (inclusive) to another (exclusive). The value of the result

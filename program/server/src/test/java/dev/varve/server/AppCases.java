@@ -159,6 +159,27 @@ abstract class AppCases {
         }
     }
 
+    /** A range makes the read stream its keys. They are read ahead in windows, apart from long values. */
+    @Test
+    void streamedKeysOfAllLengthsKeepTheirPlaces() throws IOException {
+        List<String> keys = IntStream.range(0, 150)
+                .mapToObj(i -> List.of("a/", "m/", "z/").get(i % 3) + i)
+                .toList();
+        List<String> entries = new ArrayList<>();
+        List<String> puts = new ArrayList<>();
+        for (int i = 0; i < keys.size(); i++) {
+            String entry = "{'key':'" + keys.get(i) + "','value':'" + "v".repeat(i * 37 % 50 * 100) + "'";
+            entries.add(i % 7 == 0 ? "null" : entry + ",'revision':'W'}");
+            puts.add(i % 7 == 0 ? "{'delete':{'key':'" + keys.get(i) + "'}}" : "{'put':" + entry + "}}");
+        }
+        String written = change(String.join(",", puts));
+
+        String answer =
+                text(read(keys.stream().collect(joining("','", "{'ranges':[{'prefix':'n'}],'keys':['", "']}"))));
+
+        assertThat(answer.replace(written, "W")).startsWith("{'entries':[" + String.join(",", entries) + "],");
+    }
+
     @Test
     void aConditionFailsAfterAChangeOfWhatWasRead() throws IOException {
         List<String> conditions = List.of("'key':'a'", "'key':'z'", "'prefix':'m/'", "'start':'m/2','end':'m/8'");

@@ -59,6 +59,12 @@ public final class ListCursor implements AutoCloseable {
         this.parts = query.order() == Order.ASCENDING ? own : own.reversed();
     }
 
+    /** Like the other constructor. If the only entry of the query was read already, {@code read} has it. */
+    ListCursor(StoredKeys stored, RangeQuery query, List<KeyRange> parts, @Nullable StoredCursor read) {
+        this(stored, query, parts);
+        this.cursor = read;
+    }
+
     /** Thousands of queries may share as many parts. */
     private static List<KeyRange> overlapping(List<KeyRange> parts, KeyRange keys) {
         if (parts.size() < 2) {

@@ -22,8 +22,8 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import java.time.Instant;
-import java.util.Iterator;
 import java.util.List;
+import java.util.ListIterator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +64,8 @@ public final class RangeEntries implements AutoCloseable {
     private final Reading reading;
     private final Store store;
     private final CollectionTypes collections;
-    private final Iterator<RangeQuery> later;
+    private final ListIterator<RangeQuery> later;
+    private final NamedKeys named;
     private RangeQuery query;
     private long left;
 
@@ -89,7 +90,8 @@ public final class RangeEntries implements AutoCloseable {
         this.reading = reading;
         this.store = reading.store;
         this.collections = collections;
-        this.later = queries.iterator();
+        this.later = queries.listIterator();
+        this.named = new NamedKeys(queries);
         this.query = later.next();
         this.snapshots = snapshots;
         this.left = query.limit();
@@ -352,7 +354,7 @@ public final class RangeEntries implements AutoCloseable {
             var _ = begin();
             StoredKeys keys = snapshots.keys();
             ranges = ranges == null ? snapshots.ranges() : ranges;
-            cursor = new ListCursor(keys, query, ranges);
+            cursor = new ListCursor(keys, query, ranges, named.entries(later.previousIndex(), keys));
         }
         return cursor;
     }

@@ -135,8 +135,9 @@ final class RemoteSnapshot implements StoredKeys {
         return page.items().isEmpty() ? null : page.items().getFirst().stored();
     }
 
-    /** Asks for some keys at once. The result ends before the first key whose question has failed. */
-    List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
+    /** Asks for all keys at once. The result ends before a later key whose question has failed. */
+    @Override
+    public List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
         Deadline deadline = peers.in(PAGE_MILLIS_MAX);
         List<CompletableFuture<Entries>> pages = keys.stream()
                 .map(key -> send(Query.ofOne(false, key, lengthMax), deadline))
@@ -146,7 +147,7 @@ final class RemoteSnapshot implements StoredKeys {
             try {
                 found.add(first(page.join()));
             } catch (CompletionException e) {
-                return found;
+                return found.isEmpty() ? StoredKeys.super.several(keys, lengthMax) : found;
             }
         }
         return found;

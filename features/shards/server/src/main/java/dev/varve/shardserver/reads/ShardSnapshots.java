@@ -11,10 +11,14 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.format.RowKeys;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.IdentityHashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -107,6 +111,30 @@ final class ShardSnapshots implements StoredKeys, AutoCloseable {
     @Override
     public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
         return with(key).keys().key(key, lengthMax, resident);
+    }
+
+    /** Each shard gets one call, with those of the keys that it has. */
+    @Override
+    public List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
+        List<ShardSnapshot> owners = keys.stream().map(this::with).toList();
+        Map<ShardSnapshot, List<byte[]>> asked = new IdentityHashMap<>();
+        for (int i = 0; i < keys.size(); i++) {
+            asked.computeIfAbsent(owners.get(i), _ -> new ArrayList<>()).add(keys.get(i));
+        }
+        Map<ShardSnapshot, Iterator<@Nullable Stored>> answers = new IdentityHashMap<>();
+        List<@Nullable Stored> found = new ArrayList<>(keys.size());
+        for (ShardSnapshot owner : owners) {
+            Iterator<@Nullable Stored> answer = answers.computeIfAbsent(
+                    owner,
+                    _ -> owner.keys()
+                            .several(Objects.requireNonNull(asked.get(owner)), lengthMax)
+                            .iterator());
+            if (!answer.hasNext()) {
+                break;
+            }
+            found.add(answer.next());
+        }
+        return found;
     }
 
     @Override
