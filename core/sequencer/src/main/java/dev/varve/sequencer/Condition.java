@@ -26,8 +26,8 @@ public sealed interface Condition {
 
     /**
      * No key of a range was put or deleted after a revision, and none has passed its deadline. The keys need not exist.
-     * The condition errs only towards "changed": see {@code docs/architecture.md}. In a
-     * cluster it needs level 10.
+     * The condition errs only towards "changed": see {@code docs/design/sequencer.md}. In a cluster it needs
+     * level 10.
      *
      * @param revision is compared with commit revisions. Each shard of the range must have reached it, and must have no
      *     unfinished write of these keys that can commit at or below it. A negative one is too old to tell

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The time up to which deadlines have passed. It is a row of the system keyspace, so it has its place in the order of
- * writes, and all nodes agree on it at each revision: {@code docs/decisions/0025-the-log-decides-what-has-expired.md}.
+ * writes, and all nodes agree on it at each revision: {@code docs/design/sequencer.md#expiry}.
  * As an operation, it makes the sequencer write the row, unless the row has this time already.
  *
  * @param micros cluster time

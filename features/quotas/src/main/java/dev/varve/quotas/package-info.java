@@ -1,5 +1,5 @@
 /**
- * Keeps prefixes within their quotas: {@code docs/decisions/0072-quotas-are-counted-and-paced.md}. Each node has a
+ * Keeps prefixes within their quotas: {@code docs/design/quotas.md}. Each node has a
  * {@link dev.varve.quotas.QuotaKeeper}. A <em>part</em> is the piece of a quota's prefix that one store has.
  * The leader of that store counts the part, and evicts from it.
  *

@@ -27,8 +27,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The counts of the stored rows whose ranks commands have asked for: {@code docs/decisions/0051}. One object belongs to
- * one open store, and all its readers and writers share it. The stores of a node share the memory.
+ * The counts of the stored rows whose ranks commands have asked for: {@code docs/design/redis.md}. One object belongs
+ * to one open store, and all its readers and writers share it. The stores of a node share the memory.
  *
  * <p>Counts exist for the rows of one generation whose suffixes begin with the same byte. Commands count the rows that
  * they need, each at its snapshot. The thread that applies entries keeps the counts up to date. It never waits for the

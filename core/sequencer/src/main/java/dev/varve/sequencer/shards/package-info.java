@@ -1,5 +1,5 @@
 /**
- * The stored formats of shards: {@code docs/architecture-shards.md}. Tools read them without the module
+ * The stored formats of shards: {@code docs/design/shards.md}. Tools read them without the module
  * {@code sharding}.
  *
  * <p>A {@link dev.varve.sequencer.shards.Descriptor} has the range of a shard, and

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps the events and the status of backups in a file, and fetches what the other nodes have once a second. A failure
- * of the file or of another node only delays that; see {@code docs/decisions/0048-the-journal.md}. Thread-safe.
+ * of the file or of another node only delays that; see {@code docs/design/insight.md}. Thread-safe.
  */
 public final class Journal implements AutoCloseable {
 

@@ -36,7 +36,7 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends each write to the leader of its home: {@code docs/architecture-shards.md}. It has one {@link CommandRouter} for
+ * Sends each write to the leader of its home: {@code docs/design/shards.md}. It has one {@link CommandRouter} for
  * each shard, whether this node has a replica or not. A write whose home has moved goes on to the next router under the
  * same name. {@link RootDrain} and {@link HomeOrder} keep the order meanwhile. The {@link RevisionClock} makes the
  * revisions of the writes agree with real time.

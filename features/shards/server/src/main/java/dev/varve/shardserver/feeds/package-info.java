@@ -1,6 +1,5 @@
 /**
- * The logs of many shards, as {@link dev.varve.service.feeds.RangeLogs}: "Following the logs" in {@code
- * docs/architecture-shards.md}.
+ * The logs of many shards, as {@link dev.varve.service.feeds.RangeLogs}: {@code docs/design/shards.md}.
  *
  * <p>Read in this order:
  *

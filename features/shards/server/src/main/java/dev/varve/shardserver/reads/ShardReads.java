@@ -44,7 +44,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The shared access of one node's reads to the shards: {@code docs/architecture-shards.md}. Thread-safe.
+ * The shared access of one node's reads to the shards: {@code docs/design/shards.md}. Thread-safe.
  */
 final class ShardReads {
 

@@ -3,7 +3,7 @@
  *
  * <p>{@link dev.varve.shardserver.reads.ShardedRanges} is the entry, as the {@link dev.varve.service.keys.RangeMap} of
  * a cluster with shards. A write goes to the router of {@code sharding}. The other classes read, and {@code ShardReads}
- * holds what all reads of a node share. {@code docs/architecture-shards.md} explains the protocol. Read in this order:
+ * holds what all reads of a node share. {@code docs/design/shards.md} explains the protocol. Read in this order:
  *
  * <ol>
  *   <li><b>This node's replica.</b> {@code KeyReads} finds it for a {@code KeyQuestion}, and begins a {@code

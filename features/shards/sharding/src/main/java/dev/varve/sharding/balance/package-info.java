@@ -1,5 +1,5 @@
 /**
- * Decides where replicas, leaders and votes belong: "Balancer" in {@code docs/architecture-placement.md}.
+ * Decides where replicas, leaders and votes belong: {@code docs/design/shards.md}.
  *
  * <p>{@link dev.varve.sharding.balance.Balancer#plan} is a pure function from a
  * {@link dev.varve.sharding.balance.ClusterPicture} and its {@link dev.varve.sharding.balance.Trends} to a

@@ -1,5 +1,5 @@
 /**
- * Enables, splits and moves shards: "Jobs" in {@code docs/architecture-placement.md}.
+ * Enables, splits and moves shards: {@code docs/design/shards.md}.
  *
  * <p>The package {@code admin} sends the {@code Request} of an operator to the leader of the root. There
  * {@code ShardJobs} writes a row for it, and carries it out step by step. It gets a {@code Picture} of all nodes from

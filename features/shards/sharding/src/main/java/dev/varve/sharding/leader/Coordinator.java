@@ -23,9 +23,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The home's side of the protocol between shards. It starts a {@link SpanningWrite} for each command with foreign keys,
- * and knows the outcome of every attempt. After a decision it takes the steps 5 and 6 of
- * {@code docs/architecture-shards.md}: it asks the participants to finish, and then forgets the decision. Guarded by
- * the sequencer's lock.
+ * and knows the outcome of every attempt. After a decision it asks the participants to finish, and then forgets the
+ * decision: {@code docs/design/shards.md}. Guarded by the sequencer's lock.
  */
 final class Coordinator {
 

@@ -30,7 +30,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The target's side of merges during one epoch: {@code docs/architecture-merges.md}. It keeps the {@link Intake}, pulls
+ * The target's side of merges during one epoch: {@code docs/design/shards.md}. It keeps the {@link Intake}, pulls
  * the pages of the source, and starts a {@link MergeAttempt} when the job asks for it.
  *
  * <p>At most one write of the intake row is in flight, and a page is written only if no other write or request has

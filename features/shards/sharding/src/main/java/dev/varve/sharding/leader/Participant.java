@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The participant's side of the protocol between shards: it grants locks, prepares, and finishes. Each method is the
- * answer to one message or event of {@code docs/architecture-shards.md}. Messages may be late or repeated.
+ * answer to one message or event of {@code docs/design/shards.md}. Messages may be late or repeated.
  *
  * <p>A lock that is not prepared may end at any time. <b>A prepared lock ends only by the outcome from the home</b>, or
  * with the epoch, and then the next leader rebuilds it. Guarded by the sequencer's lock. Callers that it gets are

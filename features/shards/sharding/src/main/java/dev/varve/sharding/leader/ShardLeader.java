@@ -39,7 +39,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a {@link WriteSequencer} that of a shard: {@code docs/architecture-shards.md}. It keeps foreign keys out, and
+ * Makes a {@link WriteSequencer} that of a shard: {@code docs/design/shards.md}. It keeps foreign keys out, and
  * takes the messages of other nodes and the orders of jobs. The {@link Coordinator} is the home's side of a spanning
  * write, and the {@link Participant} the other one. Until the shard has a descriptor, this object sends nothing and
  * sets no timer.

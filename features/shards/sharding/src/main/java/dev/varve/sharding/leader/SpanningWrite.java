@@ -25,8 +25,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command with keys in several shards, on the leader of its home. Each attempt takes the steps 1 to 4 of
- * {@code docs/architecture-shards.md}: lock, run, prepare, decide. The {@link Coordinator} takes the further ones.
+ * A command with keys in several shards, on the leader of its home. Each attempt takes the first four steps of
+ * {@code docs/design/shards.md}: lock, run, prepare, decide. The {@link Coordinator} takes the further ones.
  *
  * <p>The command's place in the queues of the sequencer is its lock in the home, and a {@link LockSet} has the
  * others. Before the command waits for a key or for memory in the home, it ends its attempt. Guarded by the sequencer's

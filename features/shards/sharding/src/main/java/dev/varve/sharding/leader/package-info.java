@@ -4,7 +4,7 @@
  * <p>Each shard has its own sequencer, and a {@link dev.varve.sharding.leader.ShardLeader} keeps foreign keys out of
  * it. A command with keys in several shards commits in two phases. {@code SpanningWrite} locks, runs, prepares and
  * decides it in the shard of its first key. A {@code Participant} answers in each other shard, and {@code Coordinator}
- * spreads the outcome. Read them in this order, after {@code docs/architecture-shards.md}. {@code Split} and {@code
+ * spreads the outcome. Read them in this order, after {@code docs/design/shards.md}. {@code Split} and {@code
  * MergeTarget} change the range of the shard.
  *
  * <p>Threads: the sequencer's lock guards all state. The sequencer calls this package through {@code ShardHooks} and

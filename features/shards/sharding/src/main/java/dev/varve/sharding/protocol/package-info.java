@@ -1,5 +1,5 @@
 /**
- * The protocol between shards, as its callers use it: {@code docs/architecture-shards.md}.
+ * The protocol between shards, as its callers use it: {@code docs/design/shards.md}.
  *
  * <p>A {@link dev.varve.sharding.protocol.LockSet} holds the locks of one attempt in other shards, and
  * {@link dev.varve.sharding.protocol.RemoteKeys} reads under them. It sends a

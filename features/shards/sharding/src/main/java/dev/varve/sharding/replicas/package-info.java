@@ -1,5 +1,5 @@
 /**
- * The replicas of shards on one node: {@code docs/architecture-placement.md}.
+ * The replicas of shards on one node: {@code docs/design/shards.md}.
  *
  * <p>{@link dev.varve.sharding.replicas.ShardHost} plugs into a cluster node as its {@code HostedGroups}.
  * It runs a {@code HostedReplica} for each shard directory, which takes the time, the users and the level from the
