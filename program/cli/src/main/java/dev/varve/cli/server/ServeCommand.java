@@ -283,8 +283,9 @@ public final class ServeCommand implements Callable<Integer> {
             names = "--max-key-bytes",
             paramLabel = "SIZE",
             converter = Sizes.class,
-            description = "Largest key of a plain string, up to 65,535 bytes. Default: 16KiB, or 4KiB while a member of"
-                    + " the cluster is older than 0.6.0.")
+            description =
+                    "Largest key of a plain string, up to 65,535 bytes. Give all nodes the same value, since a node"
+                            + " refuses to change longer keys. Default: 16KiB.")
     private @Nullable Long maxKey;
 
     @Option(
