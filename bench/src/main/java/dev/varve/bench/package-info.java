@@ -1,4 +1,4 @@
-/** Benchmarks of the engine and of the server. The results are in docs/performance.md. */
+/** Benchmarks of the engine and of the server. The results are in docs/manual/performance.md. */
 @NullMarked
 package dev.varve.bench;
 

@@ -8,25 +8,30 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Each promise of {@code docs/guarantees.md} names its tests, and these tests exist.
- *
- * <p>The last cell of a row lists test classes, with semicolons between them. A class may be followed by one of its
- * methods in parentheses. The method is written as words, so that a browser can wrap the cell.
+ * Each promise of {@code docs/manual/guarantees.md} has tests, and these tests exist. The resource
+ * {@code guarantees.txt} names them, so that the page need not.
  */
 class GuaranteesTest {
 
-    private static final Path ROOT = Checkout.ROOT;
+    private static final Path PAGE = Checkout.file("docs/manual/guarantees.md");
 
-    /** A table whose last column is {@code tests}. The group has its rows. */
-    private static final Pattern TABLE = Pattern.compile("\\| tests \\|\n.*\n((?:\\|.*\n)+)");
+    private static final Path LIST =
+            Checkout.file("tests/system/src/test/resources/dev/varve/architecture/guarantees.txt");
 
-    private static final Pattern NAMED_TEST = Pattern.compile("`(\\w+Test)`(?: \\(([\\w ]+)\\))?");
+    /** The bold start of a list item. The group has its text, without a final full stop or comma. */
+    private static final Pattern PROMISE = Pattern.compile("(?ms)^- \\*\\*(.+?)[.,]?\\*\\*");
+
+    /** A promise in the list, and the indented lines below it. */
+    private static final Pattern ENTRY = Pattern.compile("(?m)^([^#\\s].*)((?:\n +.*)*)");
+
+    private static final Pattern NAMED_TEST = Pattern.compile("(\\w+Test)(?:#(\\w+))?");
 
     private static final Pattern TEST_METHOD = Pattern.compile("(?s)@(?:Parameterized)?Test\\b.*?\\bvoid (\\w+)\\(");
 
@@ -60,51 +65,68 @@ class GuaranteesTest {
             return false;
         }
         List<String> methods = testMethods(sources, named.group(1));
-        String words = named.group(2);
-        return words == null ? !methods.isEmpty() : methods.stream().anyMatch(words.replace(" ", "")::equalsIgnoreCase);
+        return named.group(2) == null ? !methods.isEmpty() : methods.contains(named.group(2));
     }
 
-    /** Returns the entries of the column {@code tests} that name no test. An empty cell is such an entry. */
-    private static List<String> missingTests(String page) throws IOException {
-        List<String> rows = TABLE.matcher(page)
-                .results()
-                .flatMap(table -> table.group(1).lines())
-                .toList();
-        assertThat(rows).as("the rows with promises").isNotEmpty();
+    /** Returns the tests of a list that do not exist, and its promises that name no test. */
+    private static List<String> missingTests(String list) throws IOException {
         List<Path> sources = testSources();
         List<String> missing = new ArrayList<>();
-        for (String row : rows) {
-            String[] cells = row.split("\\|", -1);
-            for (String entry : cells[cells.length - 2].split(";", -1)) {
-                if (!exists(sources, entry.strip())) {
-                    missing.add(entry.strip());
+        for (MatchResult entry : ENTRY.matcher(list).results().toList()) {
+            List<String> tests =
+                    entry.group(2).strip().lines().map(String::strip).toList();
+            if (tests.isEmpty()) {
+                missing.add(entry.group(1));
+            }
+            for (String test : tests) {
+                if (!exists(sources, test)) {
+                    missing.add(test);
                 }
             }
         }
         return missing;
     }
 
+    private static List<String> promises(Pattern pattern, Path file) throws IOException {
+        return pattern.matcher(Files.readString(file))
+                .results()
+                .map(promise -> promise.group(1).replaceAll("\\s+", " "))
+                .toList();
+    }
+
+    @Test
+    void theListHasThePromisesOfThePage() throws IOException {
+        assertThat(promises(ENTRY, LIST))
+                .as("the promises in %s: give each promise of the page its tests there", LIST)
+                .isNotEmpty()
+                .containsExactlyElementsOf(promises(PROMISE, PAGE));
+    }
+
     @Test
     void eachPromiseNamesTestsThatExist() throws IOException {
-        assertThat(missingTests(Files.readString(ROOT.resolve("docs/guarantees.md"))))
-                .as("tests that docs/guarantees.md names, but that are gone: name the test that now holds the promise")
+        assertThat(missingTests(Files.readString(LIST)))
+                .as("tests in %s that are gone, and promises without a test: name the test that now holds it", LIST)
                 .isEmpty();
     }
 
     @Test
     void aMissingClassOrMethodIsFound() throws IOException {
         assertThat(missingTests("""
-                | promise | tests |
-                | --- | --- |
-                | held | `GuaranteesTest`; `GuaranteesTest` (a missing class or method is found) |
-                | gone | `GoneTest`; `GuaranteesTest` (a method that is gone) |
-                | no test method | `GuaranteesTest` (missing tests) |
-                | without a test | |
+                # A comment
+                Held
+                    GuaranteesTest
+                    GuaranteesTest#aMissingClassOrMethodIsFound
+                Gone
+                    GoneTest
+                    GuaranteesTest#aMethodThatIsGone
+                No test method
+                    GuaranteesTest#missingTests
+                Without a test
                 """))
                 .containsExactly(
-                        "`GoneTest`",
-                        "`GuaranteesTest` (a method that is gone)",
-                        "`GuaranteesTest` (missing tests)",
-                        "");
+                        "GoneTest",
+                        "GuaranteesTest#aMethodThatIsGone",
+                        "GuaranteesTest#missingTests",
+                        "Without a test");
     }
 }
