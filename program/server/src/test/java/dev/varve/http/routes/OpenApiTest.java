@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.OpenApiPart;
+import dev.varve.sequencer.failures.FailureReason;
 import dev.varve.server.AllRoutes;
 import dev.varve.service.Permission;
 import java.io.IOException;
@@ -174,6 +175,16 @@ class OpenApiTest {
                 .containsExactlyElementsOf(Arrays.stream(ErrorCode.values())
                         .map(ErrorCode::code)
                         .distinct()
+                        .sorted()
+                        .toList());
+    }
+
+    @Test
+    void everyReasonIsListed() {
+        assertThat((List<?>) at(description, "components", "schemas", "Problem", "properties", "reason", "enum"))
+                .map(Object::toString)
+                .containsExactlyElementsOf(Arrays.stream(FailureReason.values())
+                        .map(FailureReason::code)
                         .sorted()
                         .toList());
     }

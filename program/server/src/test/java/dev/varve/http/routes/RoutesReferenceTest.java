@@ -2,9 +2,11 @@ package dev.varve.http.routes;
 
 import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.mapping;
 import static java.util.stream.Collectors.toList;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.ErrorCode;
 import dev.varve.testkit.GoldenFile;
 import dev.varve.testkit.Markdown;
 import java.io.IOException;
@@ -24,9 +26,9 @@ class RoutesReferenceTest {
     private static final String INTRODUCTION = """
             # HTTP routes
 
-            This page lists the parameters of every route, and the fields of its JSON. For examples, rules and errors,
-            see [HTTP](http.md) and [HTTP: administration and status](http-admin.md). A server returns the same
-            description at `/openapi.json`. Any route can answer with an error, whose body is a [Problem](#problem).
+            This page lists every route with its rules, its parameters and the fields of its JSON. A server returns the
+            same description at `/openapi.json`. [HTTP](../manual/http.md) introduces the routes for keys with examples.
+            Some [rules](#rules-for-all-routes) hold for all routes, and any route can answer with an [error](#errors).
 
             """;
 
@@ -35,6 +37,12 @@ class RoutesReferenceTest {
             List.of("timeout", "consistency", "minRevision", "durability", "idempotencyKey");
 
     private static final Pattern VARIABLE = Pattern.compile("\\{(\\w+)}");
+
+    /** A link to a heading of the page, after {@link Markdown#escape}. */
+    private static final Pattern ESCAPED_LINK = Pattern.compile("\\\\(\\[[^]]+]\\(#[\\w-]+\\))");
+
+    /** The member of an enum's schema that explains each value. */
+    private static final String MEANINGS = "x-meanings";
 
     private static final String PARAMETERS = "\n| parameter | meaning |\n| --- | --- |\n";
 
@@ -53,6 +61,25 @@ class RoutesReferenceTest {
 
     private static String text(Object parent, String name) {
         return Objects.toString(((Map<?, ?>) parent).get(name), "");
+    }
+
+    private static String escape(String text) {
+        return ESCAPED_LINK.matcher(Markdown.escape(text)).replaceAll("$1");
+    }
+
+    /** Returns a description as Markdown. Empty lines separate its paragraphs, headings, tables and code blocks. */
+    private static String blocks(String description) {
+        StringBuilder blocks = new StringBuilder();
+        for (String block : description.strip().split("\n\n", -1)) {
+            if (block.startsWith("```")) {
+                blocks.append("\n" + block + "\n");
+            } else if (block.startsWith("|")) {
+                blocks.append("\n" + escape(block) + "\n");
+            } else {
+                blocks.append(Markdown.paragraph(block.startsWith("#") ? "#" + block : escape(block)));
+            }
+        }
+        return blocks.toString();
     }
 
     /** Returns the name of the component to which a part refers, or an empty string. */
@@ -83,6 +110,9 @@ class RoutesReferenceTest {
             return hasSection(resolve(schema))
                     ? List.of("[%s](#%s)".formatted(target(schema), Markdown.anchor(target(schema))))
                     : types(resolve(schema));
+        }
+        if (!map(schema, MEANINGS).isEmpty()) {
+            return List.of("[string](#errors)");
         }
         if (!list(schema, "enum").isEmpty() || !text(schema, "const").isEmpty()) {
             return Stream.<Object>concat(list(schema, "enum").stream(), Stream.of(text(schema, "const")))
@@ -181,7 +211,7 @@ class RoutesReferenceTest {
         String headers = map(message, "headers").keySet().stream()
                 .map(name -> "`" + name + "`")
                 .collect(joining(", "));
-        return Markdown.paragraph("**" + title + ":** " + Markdown.escape(text(message, "description"))
+        return Markdown.paragraph("**" + title + ":** " + escape(text(message, "description"))
                         + (type(json).contains("](") ? " JSON: " + type(json) + "." : "")
                         + (headers.isEmpty() ? "" : " Headers: " + headers + "."))
                 + fieldTable(route, json);
@@ -189,8 +219,7 @@ class RoutesReferenceTest {
 
     private String section(String route, Object operation) {
         StringBuilder section = new StringBuilder("\n### " + route + "\n");
-        section.append(
-                Markdown.paragraph(Markdown.escape(text(operation, "summary") + " " + text(operation, "description"))));
+        section.append(blocks(text(operation, "summary") + " " + text(operation, "description")));
         String own = list(operation, "parameters").stream()
                 .filter(parameter -> !COMMON.contains(target(parameter)))
                 .map(parameter -> parameterRow(resolve(parameter)))
@@ -213,9 +242,38 @@ class RoutesReferenceTest {
         return section.toString();
     }
 
+    /** Returns the meanings of the values of a field of an error, which must explain exactly the listed values. */
+    private Map<?, ?> meanings(String field) {
+        Object schema = OpenApiTest.at(api, "components", "schemas", "Problem", "properties", field);
+        assertThat(List.copyOf(map(schema, MEANINGS).keySet())).as(field).isEqualTo(list(schema, "enum"));
+        return map(schema, MEANINGS);
+    }
+
+    private String errors() {
+        StringBuilder errors = new StringBuilder("\n## Errors\n");
+        errors.append(Markdown.paragraph("The body of an error is a [Problem](#problem)."));
+        errors.append("\n| status | `code` | cause |\n| --- | --- | --- |\n");
+        Map<?, ?> codes = meanings("code");
+        Stream.of(ErrorCode.values())
+                .collect(groupingBy(
+                        ErrorCode::code, LinkedHashMap::new, mapping(each -> "" + each.status(), joining(", "))))
+                .forEach((code, statuses) ->
+                        errors.append(Markdown.row(statuses, "`" + code + "`", escape(text(codes, code)))));
+        errors.append("\n### Reasons\n");
+        errors.append(Markdown.paragraph("Some errors have the field `reason`, which divides their `code` further."));
+        errors.append("\n| `reason` | cause |\n| --- | --- |\n");
+        meanings("reason")
+                .forEach((reason, cause) -> errors.append(Markdown.row("`" + reason + "`", escape(cause.toString()))));
+        return errors.toString();
+    }
+
     private String page() {
         StringBuilder page = new StringBuilder(INTRODUCTION + "| route | what it does |\n| --- | --- |\n");
-        StringBuilder routes = new StringBuilder("\n## Routes\n");
+        Map<String, StringBuilder> groups = new LinkedHashMap<>();
+        for (Object tag : list(api, "tags")) {
+            String heading = "\n## Routes: " + text(tag, "name") + "\n";
+            groups.put(text(tag, "name"), new StringBuilder(heading + blocks(text(tag, "description"))));
+        }
         map(api, "paths")
                 .forEach((path, methods) -> ((Map<?, ?>) methods).forEach((method, operation) -> {
                     // mdBook takes braces at the end of a heading for its attributes.
@@ -225,8 +283,12 @@ class RoutesReferenceTest {
                     page.append(Markdown.row(
                             "[`%s`](#%s)".formatted(route, Markdown.anchor(route)),
                             Markdown.escape(text(operation, "summary"))));
-                    routes.append(section(route, operation));
+                    String tag = list(operation, "tags").getFirst().toString();
+                    Objects.requireNonNull(groups.get(tag), tag).append(section(route, operation));
                 }));
+        // The first paragraph says what Varve is.
+        String rules = text(map(api, "info"), "description").split("\n\n", 2)[1];
+        page.append("\n## Rules for all routes\n").append(blocks(rules));
         Object components = map(api, "components");
         page.append("\n## Common parameters\n").append(PARAMETERS);
         COMMON.forEach(name -> page.append(parameterRow(map(map(components, "parameters"), name))));
@@ -234,13 +296,13 @@ class RoutesReferenceTest {
         map(components, "headers")
                 .forEach((name, header) ->
                         page.append(Markdown.row("`" + name + "`", Markdown.escape(text(header, "description")))));
-        page.append(routes).append("\n## JSON objects\n");
+        page.append(errors()).append(String.join("", groups.values())).append("\n## JSON objects\n");
         page.append(Markdown.paragraph("`jobs[].kind` means the field `kind` of each element of the array `jobs`."));
         map(components, "schemas").forEach((name, schema) -> {
             String fields = fieldTable(name.toString(), schema);
             if (hasSection(schema)) {
                 page.append("\n### " + name + "\n")
-                        .append(Markdown.paragraph(Markdown.escape(text(schema, "description"))))
+                        .append(blocks(text(schema, "description")))
                         .append(fields);
             } else if (!fields.isEmpty()) {
                 undescribed.add(name.toString());
