@@ -8,8 +8,9 @@ import org.jspecify.annotations.Nullable;
  * Some items of a collection, or of a string of more than 64 MiB. The lists and arrays are not copied.
  *
  * <p>An item of a hash is a field and its value. One of a sorted set is a member and its score as text. One of a set or
- * list is a single string. The first string of a stream's item says what it is: see {@code docs/reference/http.md}.
- * An item of a string is an offset, the bytes there, and the length of the whole string. Bytes between items are zeros.
+ * list is a single string. The first string of a stream's item says what it is: see {@code
+ * docs/reference/routes.md#items}. An item of a string is an offset, the bytes there, and the length of the whole
+ * string. Bytes between items are zeros.
  *
  * @param type {@code hash}, {@code set}, {@code list}, {@code zset}, {@code stream} or {@code string}
  * @param part counts from 0. When it is written, part 0 replaces the key, and later parts add to it

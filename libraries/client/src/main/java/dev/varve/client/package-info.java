@@ -44,7 +44,15 @@
  *
  * <p><b>Retries.</b> The client repeats requests for {@code retryFor}: on the next server if one cannot be reached or
  * hangs, after the requested pause if the server is overloaded, and if the response was lost. A write is repeated after
- * a lost response only with its {@code Idempotency-Key}, so the server applies it only once.
+ * a lost response only with its {@code Idempotency-Key}, so the server applies it only once. The server cannot
+ * recognize the repetition of a change of users or members, or of a batch with more than 16 increments. So these fail
+ * with an {@code OutcomeUnknownException} after a lost response. If no server has ever answered, a call fails at once.
+ * A gateway's status 5xx counts as an unreachable server.
+ *
+ * <p>If there are several servers and a response is 2 seconds late, the client checks the health of that server. If
+ * the check fails or takes 5 seconds, the call goes to the next server. A short request timeout shortens both times.
+ *
+ * <p><b>Closing</b> the client ends its watches and copies. Their calls then throw an {@code UnreachableException}.
  *
  * <p><b>Threads.</b> Any number of threads may use a client. It sends up to 256 requests at a time, and others wait. A
  * range reader or watch belongs to one thread at a time.

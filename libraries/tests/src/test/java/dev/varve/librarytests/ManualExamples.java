@@ -1,7 +1,10 @@
 package dev.varve.librarytests;
 
+import dev.varve.client.ClientOptions;
+import dev.varve.client.VarveClient;
 import dev.varve.database.Codec;
 import dev.varve.database.Database;
+import dev.varve.database.DatabaseException;
 import dev.varve.database.Key;
 import dev.varve.database.Lock;
 import dev.varve.database.Locks;
@@ -10,15 +13,19 @@ import dev.varve.database.Range;
 import dev.varve.database.RowChange;
 import dev.varve.database.Table;
 import dev.varve.database.TableWatch;
+import dev.varve.embedded.EmbeddedStore;
+import dev.varve.storage.StoreOptions;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
 import tools.jackson.databind.json.JsonMapper;
 
-/** The Java of the recipes. {@code ManualExamplesTest} compares the texts, and {@link RecipesTest} runs them. */
+/** The Java of the manual. {@code ManualExamplesTest} compares the texts, and {@link RecipesTest} runs the recipes. */
 final class ManualExamples {
 
     // @start region=order :
@@ -31,6 +38,45 @@ final class ManualExamples {
         this.db = db;
     }
 
+    static void firstRow() {
+        // @start region=firstRow :
+        try (VarveClient client = VarveClient.connect("http://127.0.0.1:8080")) {
+            Database db = client.database();
+            Table<String> cities = db.table("cities", Codec.STRING);
+            db.put(cities, Key.of("se"), "Uppsala");
+            System.out.println(db.get(cities, Key.of("se"))); // Uppsala
+        }
+        // @end
+    }
+
+    static void connect(String secret, Consumer<Database> service) {
+        // @start region=connect :
+        ClientOptions options = ClientOptions.defaults().withSecret(secret); // null without users
+        try (VarveClient client = VarveClient.connect("http://127.0.0.1:8080", options)) {
+            service.accept(client.database());
+        }
+        // @end
+    }
+
+    static void embedded(Path directory, Consumer<Database> service) {
+        // @start region=embedded :
+        try (EmbeddedStore store = EmbeddedStore.open(directory, StoreOptions.defaults())) {
+            service.accept(store.database());
+        }
+        // @end
+    }
+
+    static int status(DatabaseException failure) {
+        // @start region=status :
+        int status = switch (failure.kind()) {
+            case CONFLICT, UNAVAILABLE -> 503; // nothing was written, and the caller can try again
+            case OUTCOME_UNKNOWN -> 504; // the write may have been applied
+            default -> 500;
+        };
+        // @end
+        return status;
+    }
+
     Table<Order> tables() {
         // @start region=tables :
         JsonMapper json = new JsonMapper(); // Jackson
@@ -38,6 +84,17 @@ final class ManualExamples {
         Table<Order> orders = db.table("shop/orders", codec);
         // @end
         return orders;
+    }
+
+    Order create(Table<Order> orders, String customer) {
+        // @start region=create :
+        Table<Long> counters = db.table("shop/counters", Codec.LONG);
+        long id = db.increment(counters, Key.of("orders"), 1);
+        Instant now = Instant.now().truncatedTo(ChronoUnit.MILLIS); // as precise as a Date of JavaScript
+        db.put(orders, Key.of(id), new Order(id, customer, now));
+        Order found = db.get(orders, Key.of(id)); // null if there is no such row
+        // @end
+        return found;
     }
 
     Table<Long> index(Table<Order> orders, Order order) {

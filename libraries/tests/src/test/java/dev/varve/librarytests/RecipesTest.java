@@ -41,6 +41,12 @@ class RecipesTest {
     /** Uses the functions of the page. */
     private static final String CHECKS = """
         import assert from "node:assert/strict";
+        const created = await createOrder("eve");
+        assert.deepEqual([created.id, (await findOrder(1)).customer], [1, "eve"]);
+        await batch({ do: [{ delete: { key: key("shop/orders", 1) } }] });
+        assert.equal(await findOrder(1), null);
+        await assert.rejects(batch({ do: [{ deleteRange: {} }] }), /unbounded/);
+
         const copy = new Map();
         await saveOrder({ id: 0, customer: "bob", placed: new Date(0) });
         (async () => { for (;;) await follow(key("shop/orders"), copy); })();
@@ -63,6 +69,7 @@ class RecipesTest {
         const lock = await tryLock("report", "host-a");
         assert.equal(await tryLock("report", "host-b"), null);
         assert.ok(await lock.renew());
+        assert.ok(await batch({ if: [lock.held], do: [{ put: { key: key("reports", "daily"), value: "a" } }] }));
         await lock.release();
         assert.ok((await tryLock("report", "host-b")).token > lock.token);
         assert.equal(await lock.renew(), null);
@@ -74,6 +81,18 @@ class RecipesTest {
 
     private static Order order(long id, String customer) {
         return new Order(id, customer, Instant.ofEpochMilli(id * 1500 - 3000));
+    }
+
+    @Test
+    void newOrdersGetTheirOwnIds() {
+        ManualExamples.embedded(directory, db -> {
+            ManualExamples recipes = new ManualExamples(db);
+            Table<Order> orders = recipes.tables();
+
+            assertThat(List.of(recipes.create(orders, "ann"), recipes.create(orders, "bob")))
+                    .extracting(order -> order.id() + " " + order.customer())
+                    .containsExactly("1 ann", "2 bob");
+        });
     }
 
     @Test
@@ -139,7 +158,7 @@ class RecipesTest {
     @Test
     @Tag("proof")
     void theScriptsWorkAndJavaReadsWhatTheyWrite() throws IOException, InterruptedException {
-        String scripts = SCRIPT.matcher(Files.readString(Checkout.ROOT.resolve("docs/reference/recipes.md")))
+        String scripts = SCRIPT.matcher(Files.readString(Checkout.ROOT.resolve("docs/manual/recipes.md")))
                 .results()
                 .map(block -> block.group(1))
                 .collect(Collectors.joining());

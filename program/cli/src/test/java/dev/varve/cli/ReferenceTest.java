@@ -30,7 +30,7 @@ class ReferenceTest {
             # Commands and options
 
             This page lists every command of `varve` with its arguments and options. `varve help COMMAND` prints the
-            same text. [The command line](cli.md) has examples, the exit codes, and the formats of the output.
+            same text. [The command line](../manual/command-line.md) has examples and the exit codes.
 
             """;
 

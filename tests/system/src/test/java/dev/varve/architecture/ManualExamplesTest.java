@@ -112,9 +112,9 @@ class ManualExamplesTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"java.md", "recipes.md"})
-    void everyJavaBlockOfTheReferenceIsACompiledRegion(String page) throws IOException {
+    void everyJavaBlockOfTheManualIsACompiledRegion(String page) throws IOException {
         List<String> blocks = JAVA_BLOCK
-                .matcher(Files.readString(ROOT.resolve("docs/reference/" + page)))
+                .matcher(Files.readString(ROOT.resolve("docs/manual/" + page)))
                 .results()
                 .map(block -> block.group(1))
                 .toList();

@@ -72,7 +72,7 @@ class ManualLinksTest {
                 .filter(file -> file.toString().endsWith(".md") && !file.startsWith(ROOT.resolve("target")))
                 .distinct()
                 .toList();
-        assertThat(pages).contains(ROOT.resolve("README.md"), ROOT.resolve("docs/reference/http.md"));
+        assertThat(pages).contains(ROOT.resolve("README.md"), ROOT.resolve("docs/manual/http.md"));
 
         List<String> broken = new ArrayList<>();
         for (Path page : pages) {

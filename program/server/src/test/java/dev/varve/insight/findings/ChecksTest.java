@@ -158,7 +158,8 @@ public class ChecksTest {
                 .getFirst();
         assertThat(slow.remedy()).contains("send readers to other nodes");
         assertThat(manual().replaceAll("\\s+", " ")).contains(slow.remedy());
-        assertThat(Files.readString(Checkout.file("docs/reference/cli.md"))).contains(slow.message());
+        assertThat(Files.readString(Checkout.file("docs/manual/command-line.md")))
+                .contains(slow.message());
     }
 
     @Test
