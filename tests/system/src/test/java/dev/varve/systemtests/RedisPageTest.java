@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,12 +32,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs every line of docs/operations/redis.md, with two real Redis servers. */
+/**
+ * Runs every line of the move in docs/manual/move-from-redis.md, with two real Redis servers. Then it runs the lines of
+ * docs/manual/redis.md that set up users.
+ */
 @Tag("proof")
 @Timeout(900)
 class RedisPageTest {
 
-    private static final Path PAGE = Checkout.file("docs/operations/redis.md");
+    private static final Path MOVE_PAGE = Checkout.file("docs/manual/move-from-redis.md");
+    private static final Path CLIENTS_PAGE = Checkout.file("docs/manual/redis.md");
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
 
     private final List<Process> processes = new ArrayList<>();
@@ -51,12 +56,20 @@ class RedisPageTest {
     private int respPort;
 
     @BeforeEach
-    void readPage() throws IOException {
-        Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(Files.readString(PAGE))
+    void readPages() throws IOException {
+        String move = Files.readString(MOVE_PAGE);
+        commands(move.substring(0, move.indexOf("\n## Import files\n"))).forEach(lines::add);
+        commands(Files.readString(CLIENTS_PAGE))
+                .filter(line -> line.startsWith("./varve "))
+                .forEach(lines::add);
+    }
+
+    private static Stream<String> commands(String text) {
+        return Pattern.compile("(?s)```sh\n(.*?)```")
+                .matcher(text)
                 .results()
                 .flatMap(block -> block.group(1).strip().lines())
-                .forEach(line -> lines.add(line.strip()));
+                .map(String::strip);
     }
 
     @AfterEach
@@ -179,8 +192,8 @@ class RedisPageTest {
         environment.put(
                 "VARVE_SECRET",
                 succeed(List.of("user", "add", "root", "--admin")).strip());
-        succeed(next("user grant"));
         succeed(next("user add"));
+        succeed(next("user grant"));
         assertThat(lines).isEmpty();
     }
 

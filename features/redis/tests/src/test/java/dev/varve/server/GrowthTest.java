@@ -33,7 +33,7 @@ class GrowthTest {
     /** A rank may lie anywhere in its bucket, and a cursor reads ahead. */
     private static final int CHANCE_ROWS = 600;
 
-    private static final Path REFERENCE = Checkout.file("docs/reference/redis-types.md");
+    private static final Path REFERENCE = Checkout.file("docs/reference/redis-commands.md");
 
     @Test
     void everyCommandHasARow() {
@@ -66,11 +66,11 @@ class GrowthTest {
         assertThat(faster).containsOnlyKeys(listedExceptions());
     }
 
-    /** Returns the commands in the first column of the table below "Growth". Each must have a reason. */
+    /** Returns the commands in the first column of the table below "Costs". Each must have a reason. */
     private static List<String> listedExceptions() throws IOException {
         List<String> names = new ArrayList<>();
         Files.readAllLines(REFERENCE).stream()
-                .dropWhile(line -> !line.equals("### Growth"))
+                .dropWhile(line -> !line.equals("## Costs"))
                 .dropWhile(line -> !line.startsWith("| `"))
                 .takeWhile(line -> line.startsWith("| `"))
                 .forEach(line -> {
