@@ -1,6 +1,8 @@
-# The context is the directory of the program, from the archive for Linux:
+# The context is the directory of the program, as the build or the archive for Linux has it:
 #
-#   docker build -t varve -f Dockerfile varve-VERSION
+#   docker build -t varve -f packaging/Dockerfile packaging/target/quick/varve-VERSION
+#
+# Another base image needs bash and the GNU C library. Backups and restores need a writable /tmp, or TMPDIR.
 ARG BASE=debian:12-slim
 FROM ${BASE}
 # The manual comes with it, in /opt/varve/docs.

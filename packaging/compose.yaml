@@ -1,6 +1,21 @@
 # Three nodes on one machine, with a scheduled backup. There are no users and no TLS, so the ports are published on
-# 127.0.0.1 only, and --allowed-hosts keeps web pages out. docs/operations/kubernetes.md explains how to build the
-# image, and how to restore.
+# 127.0.0.1 only, and --allowed-hosts keeps web pages out. docs/manual/install.md says how to build the image.
+#
+# Other services of this file reach the nodes as a, b and c, and can use a:6379, b:6379 and c:6379 as sentinels. Add any
+# other host name that HTTP clients use to --allowed-hosts.
+#
+#   IMAGE           the image, which is never pulled. Default: varve
+#   MEMORY          the --memory of each node. Default: 512MiB
+#   BACKUP_EVERY    the time between two backups. Default: 24h
+#   BACKUP_KEEP     the period that stays restorable. Default: 30d
+#   BACKUP_ACCEPT   the ID that a restore has printed
+#
+# The backups are in the volume varve_backup, which `docker compose down --volumes` deletes too. To restore:
+#
+#   docker compose down
+#   docker volume rm varve_data-a varve_data-b varve_data-c
+#   docker compose run --rm restore --to 2026-12-23T10:00:00Z
+#   BACKUP_ACCEPT=91c04e7a55d2f310 docker compose up -d
 #
 # A new volume gets the owner of its mount point in the image, where only /data belongs to user 10001. So each volume is
 # mounted at /data in the service that writes it.

@@ -1,6 +1,7 @@
-# docs/operations/kubernetes.md explains how to use these values.
+# docs/manual/install.md#kubernetes explains how to use these values. The names in the comments are those of the release
+# `varve`. A release `kv` has objects such as `kv-varve`.
 
-# Build the image from packaging/Dockerfile, and push it to your registry.
+# No image is published. Build it from packaging/Dockerfile, and push it to your registry.
 image:
   repository: varve
   # Default: the appVersion of the chart.
@@ -14,6 +15,8 @@ replicas: 3
 
 shards:
   # Divides the keys among the nodes. Keep it true afterwards: false does not undo that, but drops the zones.
+  # A node's zone is its pod's label topology.kubernetes.io/zone, which Kubernetes 1.35 and later copy from the machine.
+  # Without that label, each machine counts as a zone.
   enabled: false
   # How many nodes hold each shard: 3 or 5. Later changes have no effect.
   replicas: 3
@@ -22,6 +25,7 @@ shards:
 bootstrap: true
 
 # The Secret with the keys `cluster-secret` and `first-admin`. Default: the name of the client service.
+# The chart cannot generate it: each `helm template` would make new secrets, and the nodes would refuse each other.
 secretName: ""
 
 # The --memory of a node, in MiB or GiB. Its container requests twice as much, and has that as its limit.
@@ -41,7 +45,7 @@ tls:
   secretName: ""
 
 resp:
-  # Also serves Redis clients, on port 6379.
+  # Also serves Redis clients, on port 6379. The pods, such as varve-0.varve-nodes.NAMESPACE.svc, are the sentinels.
   enabled: false
 
 # The service for clients.
@@ -64,6 +68,7 @@ env: []
 
 # The user and groups of all pods. fsGroup gives them access to volumes and Secrets. "" leaves a field out: do that with
 # all three on OpenShift, which assigns its own. Keep them once the volumes have data.
+# The pods meet the Pod Security level `restricted`, and have a read-only root.
 podSecurityContext:
   runAsUser: 10001
   runAsGroup: 10001
@@ -116,14 +121,18 @@ backup:
 
 restore:
   # A repository, in the form of backup.repository. Pod 0 restores it if its volume is empty. With shards, each pod does.
+  # Empty it when the restore is done. Until then, with shards, change neither `replicas` nor another value here.
+  # A pod 0 that loses its volume before that restores again, and fails with "holds the data of a single node". The
+  # other nodes keep the data: empty this value, and delete the claim data-varve-0 and the pod.
   from: ""
   # With shards: a word that no earlier restore has used, such as the date.
   id: ""
-  # A time with its zone, a revision, the name of a backup, or latest.
+  # A time with its zone, a revision, the name of a backup, or latest. With shards, it cannot be a relative time.
   to: latest
   # keep, extend or drop: what happens to keys with a deadline.
   deadlines: keep
-  # Deletes the users of the backup, so that `first-admin` creates the only one.
+  # Deletes the users of the backup, so that `first-admin` creates the only one. Then create the user `backup` and its
+  # Secret again.
   dropUsers: false
   # Restores the users as they were. By default, users, secrets and rights that were removed later stay removed.
   oldUsers: false

@@ -41,9 +41,10 @@ def merged(*layers: Json) -> Json:
 
 
 def examples() -> list[tuple[str, str]]:
-    """Returns the language and the text of each code block of the manual."""
-    page = (ROOT / "docs/operations/kubernetes.md").read_text()
-    blocks = re.findall(r"^ *```(\w+)\n(.*?)^ *```$", page, re.MULTILINE | re.DOTALL)
+    """Returns the language and the text of each code block of the manual's section on Kubernetes."""
+    page = (ROOT / "docs/manual/install.md").read_text()
+    (section,) = [text for text in page.split("\n## ") if text.startswith("Kubernetes\n")]
+    blocks = re.findall(r"^ *```(\w+)\n(.*?)^ *```$", section, re.MULTILINE | re.DOTALL)
     return [(language, textwrap.dedent(text).replace("\\\n", "")) for language, text in blocks]
 
 

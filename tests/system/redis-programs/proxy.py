@@ -1,4 +1,4 @@
-"""HAProxy in front of the nodes, set up as in docs/operations/network.md, but without TLS."""
+"""HAProxy in front of the nodes, set up as in docs/manual/cluster.md, but without TLS."""
 
 import shutil
 import socket

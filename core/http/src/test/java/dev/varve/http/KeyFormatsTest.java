@@ -18,7 +18,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** Every user of a key takes the formats of docs/operations/network.md. The ports test each in a TLS handshake. */
+/** Every user of a key takes the formats of docs/manual/security.md. The ports test each in a TLS handshake. */
 class KeyFormatsTest {
 
     private static final String EC_PARAMETERS =

@@ -261,7 +261,7 @@ class TlsTest {
         }
     }
 
-    /** The rows of the table in docs/operations/server.md. */
+    /** The rows of the table in docs/manual/security.md#who-can-connect. */
     @ParameterizedTest
     @CsvSource({
         "127.0.0.1, true, false, 404",

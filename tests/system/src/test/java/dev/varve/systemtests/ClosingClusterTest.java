@@ -50,9 +50,9 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * An open cluster gets users, in the steps of docs/operations/users.md. In each step the leader is killed, while
- * clients write. In the end every node is killed and started again. The later tests use the cluster as the first one
- * leaves it.
+ * An open cluster gets users, in the steps of docs/manual/security.md#require-a-secret. In each step the leader is
+ * killed, while clients write. In the end every node is killed and started again. The later tests use the cluster as
+ * the first one leaves it.
  */
 @EnabledOnOs(OS.LINUX)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
  */
 final class Machines implements AutoCloseable {
 
-    static final Path NETWORK_PAGE = Checkout.file("docs/operations/network.md");
+    private static final Path CLUSTER_PAGE = Checkout.file("docs/manual/cluster.md");
 
     private final Path directory;
     private final List<Process> processes = new ArrayList<>();
@@ -58,8 +58,29 @@ final class Machines implements AutoCloseable {
 
     /** Returns a page's blocks in a language, with the addresses of this machine. */
     List<String> blocks(Path page, String language) throws IOException {
+        return blocksIn(Files.readString(page), language);
+    }
+
+    /** Returns the blocks of one section of "Run a cluster". The section ends at the next heading. */
+    List<String> section(String heading, String language) throws IOException {
+        String section = Pattern.compile("(?m)^##+ ")
+                .splitAsStream(Files.readString(CLUSTER_PAGE))
+                .filter(text -> text.startsWith(heading + "\n"))
+                .findFirst()
+                .orElseThrow(() -> new AssertionError(CLUSTER_PAGE + " lacks the section " + heading));
+        return blocksIn(section, language);
+    }
+
+    /** Returns the block of such a section that has only one in this language. */
+    String block(String heading, String language) throws IOException {
+        List<String> blocks = section(heading, language);
+        assertThat(blocks).as(heading).hasSize(1);
+        return blocks.getFirst();
+    }
+
+    private List<String> blocksIn(String markdown, String language) {
         String text = Pattern.compile("\\b(" + String.join("|", ports.keySet()) + ")\\b")
-                .matcher(Files.readString(page).replace("10.0.0.", "127.0.0."))
+                .matcher(markdown.replace("10.0.0.", "127.0.0."))
                 .replaceAll(port -> String.valueOf(ports.get(port.group())));
         return Pattern.compile("(?s)```" + language + "\n(.*?)```")
                 .matcher(text)
@@ -68,22 +89,20 @@ final class Machines implements AutoCloseable {
                 .toList();
     }
 
-    /** Follows "Put it on a network" until its cluster has TLS and two users. Returns the three nodes. */
+    /** Follows "Create a cluster" until its cluster has TLS and two users. Returns the three nodes. */
     List<Process> startCluster() throws IOException, InterruptedException {
-        List<String> commands = blocks(NETWORK_PAGE, "sh");
-        await(commands.get(0), "own");
+        await(block("Prepare the nodes", "sh"), "own");
         List<Process> nodes = new ArrayList<>();
         for (int machine = 1; machine <= 3; machine++) {
-            nodes.add(run(commands.get(1), "127.0.0." + machine));
+            nodes.add(run(block("Start the nodes by hand", "sh"), "127.0.0." + machine));
         }
-        await(commands.get(2), "own");
+        await(block("Use the cluster", "sh"), "own");
         return nodes;
     }
 
     /** Returns the lines that let commands reach that cluster as its administrator. */
     String variables() throws IOException {
-        return blocks(NETWORK_PAGE, "sh")
-                .get(2)
+        return block("Use the cluster", "sh")
                 .lines()
                 .filter(line -> line.startsWith("export "))
                 .collect(Collectors.joining("\n", "", "\n"));

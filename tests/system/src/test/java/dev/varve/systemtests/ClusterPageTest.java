@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.varve.testkit.Checkout;
 import dev.varve.testkit.MissingTool;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -20,6 +21,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -36,28 +38,25 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Runs every command of docs/operations/network.md. All tests share the cluster. */
+/** Runs the commands of docs/manual/cluster.md that create a cluster and connect to it. All tests share the cluster. */
 @EnabledOnOs(OS.LINUX)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Execution(ExecutionMode.SAME_THREAD)
 @Tag("proof")
 @Timeout(120)
-class NetworkPageTest {
+class ClusterPageTest {
 
     private static final int PIPELINED_PAIRS = 100;
 
     private Machines machines;
     private List<Process> nodes;
-    private List<String> commands;
     private Path directory;
 
     @BeforeAll
     void startTheCluster(@TempDir Path temporary) throws Exception {
         directory = temporary;
         machines = new Machines(directory);
-        commands = machines.blocks(Machines.NETWORK_PAGE, "sh");
-        assertThat(commands).hasSize(5);
         nodes = machines.startCluster();
     }
 
@@ -90,8 +89,8 @@ class NetworkPageTest {
         assumeInstalled("prometheus");
         Files.writeString(
                 directory.resolve("own/prometheus.yml"),
-                machines.blocks(Machines.NETWORK_PAGE, "yaml").getFirst().replace("15s", "1s"));
-        Process prometheus = machines.run(machines.variables() + commands.get(4), "own");
+                machines.block("Prometheus", "yaml").replace("15s", "1s"));
+        Process prometheus = machines.run(machines.variables() + machines.block("Prometheus", "sh"), "own");
         URI query = URI.create("http://127.0.0.1:" + machines.port("9090") + "/api/v1/query?query=sum(varve_ready)");
         awaitWhileRunning(prometheus, () -> {
             try (var answer = query.toURL().openStream()) {
@@ -101,16 +100,59 @@ class NetworkPageTest {
         Machines.kill(prometheus);
     }
 
-    /** Runs last, because it kills a node. */
+    /** In place of systemd, a function runs the command of the unit. No file changes its owner. */
     @Test
     @Order(3)
+    void aNodeThatWasStartedByHandBecomesAService() throws Exception {
+        List<String> commands = machines.section("Start the nodes with systemd", "sh");
+        assertThat(commands).hasSize(2);
+        String sudo =
+                """
+                sudo() {
+                    case $1 in
+                        chown) ;;
+                        systemctl) cd %s && %s ;;
+                        *) "$@" ;;
+                    esac
+                }
+                """.formatted(ofUnit("WorkingDirectory"), ofUnit("ExecStart").replace("/usr/bin/", ""));
+        Path root = directory.resolve("root");
+        Files.createDirectories(root.resolve("etc/varve"));
+        Files.createDirectories(root.resolve("var/lib"));
+        String script = (sudo + commands.get(1) + commands.get(0))
+                .replace(" -g varve", "")
+                .replaceAll("/etc/varve|/var/lib/varve", Matcher.quoteReplacement(root.toString()) + "$0");
+
+        Machines.kill(nodes.getFirst());
+        Process service = machines.run(script, "127.0.0.1");
+        String read =
+                "curl -sSf -m 5 --cacert ca.crt -u \":$(cat app-secret)\" 'https://127.0.0.1:%d/v1/key?key=app/city'"
+                        .formatted(machines.port("8080"));
+        awaitWhileRunning(service, () -> Program.exitCode(machines.run(read, "own")) == 0);
+
+        assertThat(root.resolve("var/lib/varve/data"))
+                .as("the node uses the moved directory")
+                .doesNotExist();
+        assertThat(directory.resolve("127.0.0.1/varve/data")).doesNotExist();
+    }
+
+    private static String ofUnit(String setting) throws IOException {
+        return Files.readAllLines(Checkout.file("packaging/varve.service")).stream()
+                .filter(line -> line.startsWith(setting + "="))
+                .findFirst()
+                .orElseThrow()
+                .substring(setting.length() + 1);
+    }
+
+    /** Runs last, because it kills a node. */
+    @Test
+    @Order(4)
     void haproxyKeepsIdleConnectionsAndPipelinesAndAvoidsADeadNode() throws Exception {
         assumeInstalled("haproxy");
         Files.writeString(
                 directory.resolve("own/haproxy.cfg"),
-                "global\n    stats socket unix@stats\n"
-                        + machines.blocks(Machines.NETWORK_PAGE, "haproxy").getFirst());
-        Process haproxy = machines.run(commands.get(3), "own");
+                "global\n    stats socket unix@stats\n" + machines.block("HAProxy for Redis clients", "haproxy"));
+        Process haproxy = machines.run(machines.block("HAProxy for Redis clients", "sh"), "own");
         awaitWhileRunning(haproxy, () -> count(askHaproxy("show stat"), ",L7OK,200,") == 3);
 
         try (RedisClient idle = new RedisClient();
