@@ -60,8 +60,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Runs the three stories of docs/operations/backup.md and undo.md, on three nodes with TLS and users. The last one is
- * the drill: under load all disks are lost, and the cluster is restored to a stated moment.
+ * Runs three stories of docs/manual/backup.md, on three nodes with TLS and users. The last one is the drill: under load
+ * all disks are lost, and the cluster is restored to a stated moment.
  */
 @EnabledOnOs(OS.LINUX)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -71,8 +71,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Timeout(600)
 class BackupPageTest {
 
-    private static final Path PAGE = Checkout.file("docs/operations/backup.md");
-    private static final Path UNDO = Checkout.file("docs/operations/undo.md");
+    private static final Path PAGE = Checkout.file("docs/manual/backup.md");
     private static final String TIME = "2026-12-23T10:00:00Z";
     private static final int ORDERS = 50;
 
@@ -120,12 +119,12 @@ class BackupPageTest {
         return "https://127.0.0." + node + ":" + machines.port("8080");
     }
 
-    /** Returns the blocks of commands under a heading. */
-    private List<String> story(Path file, String heading, int blocks) throws IOException {
-        String page = Files.readString(file);
+    /** Returns the blocks of commands from a heading to the next one of any level. */
+    private List<String> story(String heading, int blocks) throws IOException {
+        String page = Files.readString(PAGE);
         int start = page.indexOf("\n## " + heading + "\n");
-        String section = page.substring(start, page.indexOf("\n## ", start + 1));
-        List<String> story = machines.blocks(file, "sh").stream()
+        String section = page.substring(start, page.indexOf("\n##", start + 1));
+        List<String> story = machines.blocks(PAGE, "sh").stream()
                 .filter(block -> section.contains("```sh\n" + block + "```"))
                 .map(block ->
                         block.replace("/mnt/backup", directory.resolve("backup").toString()))
@@ -168,10 +167,10 @@ class BackupPageTest {
     @Test
     @Order(1)
     void theNightlyBackup() throws Exception {
-        List<String> story = story(PAGE, "The nightly backup", 3);
+        List<String> story = story("Make backups", 3);
         own(story.get(0));
-        assertThat(own(story.get(1))).contains("Nothing is damaged or missing");
-        archiver = archive(story.get(2));
+        assertThat(own(story.get(2))).contains("Nothing is damaged or missing");
+        archiver = archive(story.get(1));
 
         long revision = put("app/archived", "").number();
         awaitPeriod(period -> period.lastRevision() >= revision);
@@ -180,7 +179,7 @@ class BackupPageTest {
     @Test
     @Order(2)
     void somebodyDeletedTheWrongPrefix() throws Exception {
-        List<String> story = story(UNDO, "Somebody deleted the wrong prefix", 4);
+        List<String> story = story("Undo a delete", 4);
         for (int i = 0; i < ORDERS; i++) {
             put("app/orders/" + i, "order " + i);
         }
@@ -204,7 +203,7 @@ class BackupPageTest {
     @Test
     @Order(3)
     void everythingIsLostUnderLoad() throws Exception {
-        List<String> story = story(PAGE, "Everything is lost", 5);
+        List<String> story = story("Everything is lost", 5);
         assertThat(increment("before")).isEqualTo("1");
         Queue<Write> writes = new ConcurrentLinkedQueue<>();
         Instant moment = loseEverythingUnderLoad(writes);

@@ -33,12 +33,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs every line of "One shard is lost" in docs/operations/restore-shards.md. The nodes are processes. */
+/** Runs every line of "One shard is lost" in docs/manual/backup.md. The nodes are processes. */
 @Tag("proof")
 @Timeout(400)
 class LostShardPageTest {
 
-    private static final Path PAGE = Checkout.file("docs/operations/restore-shards.md");
+    private static final Path PAGE = Checkout.file("docs/manual/backup.md");
 
     @TempDir
     private Path directory;

@@ -46,14 +46,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs each restore of docs/operations/restore-shards.md, on the backups of a cluster whose clients move money between
- * shards. The nodes and {@code backup run} are processes, and the other commands run in this one.
+ * Runs an undo, and every line of "Restore shards" in docs/manual/backup.md, on the backups of a cluster whose clients
+ * move money between shards. The nodes and {@code backup run} are processes, and the other commands run in this one.
  */
 @Tag("proof")
 @Timeout(900)
 class RestoreShardsPageTest {
 
-    private static final Path PAGE = Checkout.file("docs/operations/restore-shards.md");
+    private static final Path PAGE = Checkout.file("docs/manual/backup.md");
     private static final String TIME = "2026-12-23T10:00:00Z";
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
     private static final List<String> OLD = List.of("n1", "n2", "n3");
@@ -80,8 +80,9 @@ class RestoreShardsPageTest {
     @BeforeEach
     void prepare() throws IOException {
         String page = Files.readString(PAGE);
+        int start = page.indexOf("\n## Restore shards\n");
         Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(page.substring(page.indexOf("\n## Somebody deleted the wrong prefix\n")))
+                .matcher(page.substring(start, page.indexOf("\n## ", start + 1)))
                 .results()
                 .flatMap(block -> block.group(1).lines())
                 .forEach(line -> lines.add(line.replaceFirst("^varve ", "")
@@ -227,12 +228,11 @@ class RestoreShardsPageTest {
         String now = Instant.now().toString();
         awaitArchived();
 
-        String log = succeed(lines.remove().replace(TIME, now));
+        String log = succeed("backup log " + path("backup") + " --around " + now + " --prefix orders/ --deletes");
         Matcher delete = Pattern.compile("(\\p{XDigit}{16}-\\d+) +deleteRange").matcher(log);
         assertThat(delete.find()).as(log).isTrue();
-        String undo = lines.remove()
-                .replaceFirst("before:\\S+", "before:" + delete.group(1))
-                .replace("\"$VARVE_URL\"", urls(OLD));
+        String undo = "restore " + path("backup") + " --prefix orders/ --to before:" + delete.group(1) + " --into "
+                + urls(OLD) + " --yes";
 
         assertThat(succeed(undo)).containsPattern("missing +11 ").containsPattern("different +1 ");
         HASHES.forEach(hash -> succeed("del " + hash));

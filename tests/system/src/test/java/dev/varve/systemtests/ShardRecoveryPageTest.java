@@ -36,19 +36,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs every line of the recovery in docs/operations/shard-troubles.md. The nodes are processes. */
+/** Runs every line of the recovery of shards in docs/manual/troubles.md. The nodes are processes. */
 @Tag("proof")
 @Timeout(400)
 class ShardRecoveryPageTest {
 
-    private static final Path PAGE = Checkout.file("docs/operations/shard-troubles.md");
+    private static final Path PAGE = Checkout.file("docs/manual/troubles.md");
     private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "tomato");
     private static final List<String> LOST = List.of("n1", "n2");
 
     @TempDir
     private Path directory;
-
-    private static final Path COPIES_PAGE = PAGE.resolveSibling("recovery-copies.md");
 
     private final int respPort = FreePort.find();
     private String url = "";
@@ -58,15 +56,16 @@ class ShardRecoveryPageTest {
 
     private record Run(int exitCode, String out, String err) {}
 
-    /** Returns the blocks of commands, without the name of the program. {@code SurvivorTrial} has those for a merge. */
+    /** Returns the blocks of commands, without the name of the program. {@link #run} sets their variables. */
     private static Queue<List<String>> blocks() throws IOException {
         String page = Files.readString(PAGE);
+        int start = page.indexOf("\n### Recover shards\n");
         return new ArrayDeque<>(Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(page.substring(
-                        page.indexOf("\n## Recover a lost majority\n"), page.indexOf("\n### During a merge\n")))
+                .matcher(page.substring(start, page.indexOf("\n##", start + 1)))
                 .results()
                 .map(block -> block.group(1)
                         .lines()
+                        .filter(line -> !line.startsWith("export "))
                         .map(line -> line.replaceFirst("^varve ", "").replaceFirst(" +#.*", ""))
                         .toList())
                 .toList());
@@ -190,7 +189,7 @@ class ShardRecoveryPageTest {
     private String putBack(Path copy) throws IOException {
         return expect(
                 0,
-                Files.readAllLines(COPIES_PAGE).stream()
+                Files.readAllLines(PAGE).stream()
                         .filter(line -> line.startsWith("varve restore "))
                         .map(line -> line.replaceFirst("varve restore \\S+", "restore " + copy)
                                 .replaceFirst("http\\S+", url))
@@ -256,7 +255,7 @@ class ShardRecoveryPageTest {
         expect(0, blocks.remove());
         survivor.await("each shard has three replicas", this::hasAllReplicas);
         expect(0, blocks.remove());
-        assertThat(blocks).as("the block of the other story").hasSize(1);
+        assertThat(blocks).isEmpty();
 
         survivor.kill();
         url = cluster.node("n1").url();
@@ -287,10 +286,14 @@ class ShardRecoveryPageTest {
             survivor.awaitLive();
             url = survivor.url();
             survivor.await("the survivor takes its new admin secret", this::takesAdminSecret);
-            List<String> oneAtATime = List.copyOf(blocks()).getLast();
-            expect(0, oneAtATime.subList(0, 1));
+            expect(0, List.of("shards recover 0 --from n3 --yes"));
             secret = "";
-            assertThat(expect(0, oneAtATime.subList(1, oneAtATime.size()))).contains(quoted("Shard 2 is recovered"));
+            List<String> oneAtATime = List.of(
+                    "shards recover 1 --from n3 --dry-run",
+                    "shards recover 1 --from n3 --yes",
+                    "shards recover 2 --from n3 --yes");
+            String done = "Shard 2 is recovered from node n3, in epoch 1. It has one replica until others are added.";
+            assertThat(expect(0, oneAtATime)).contains(done);
 
             assertThat(expect(0, List.of("get apple", "get tomato"))).doesNotContain("lost");
             try (VarveClient client = survivor.client();

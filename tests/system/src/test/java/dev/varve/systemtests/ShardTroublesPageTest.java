@@ -38,14 +38,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Causes the troubles of docs/operations/shard-troubles.md, and mends them with the lines of that page. Like an
+ * Causes the troubles of shards in docs/manual/troubles.md, and mends them with the lines of that page. Like an
  * operator, it takes the shards, nodes, keys and jobs for these lines from the output of the commands.
  */
 @Tag("proof")
 @Timeout(600)
 class ShardTroublesPageTest {
 
-    private static final Path PAGE = Checkout.file("docs/operations/shard-troubles.md");
+    private static final Path PAGE = Checkout.file("docs/manual/troubles.md");
     private static final List<String> NODES = List.of("n1", "n2", "n3", "n4");
 
     /** A copy of {@link #LARGE_VALUES} takes a minute and a half, and one of an empty shard a moment. */
@@ -165,7 +165,7 @@ class ShardTroublesPageTest {
     }
 
     private void aMoveDoesNotEnd(ClusterProcesses cluster, String target) throws Exception {
-        open("A move does not end");
+        open("A shard job does not end");
         Random random = new Random(1);
         try (VarveClient client = cluster.client(nodesOf(1).getFirst())) {
             for (int i = 0; i < LARGE_VALUES; i++) {

@@ -34,16 +34,16 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Runs every line of shards.md, and the backups of restore-shards.md. The nodes are processes, and other commands run
- * in this one.
+ * Runs every line of docs/manual/shards.md, and the backup of shards in backup.md. The nodes are processes, and other
+ * commands run in this one.
  */
 @Tag("proof")
 @Timeout(600)
 @Execution(ExecutionMode.SAME_THREAD)
 class ShardsPageTest {
 
-    private static final Path PAGE = Checkout.file("docs/operations/shards.md");
-    private static final Path BACKUPS = Checkout.file("docs/operations/restore-shards.md");
+    private static final Path PAGE = Checkout.file("docs/manual/shards.md");
+    private static final Path BACKUPS = Checkout.file("docs/manual/backup.md");
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
     private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "orange", "plum", "tomato");
 
@@ -64,11 +64,12 @@ class ShardsPageTest {
         }
     }
 
-    /** Returns the commands of a page from one heading to another, without the name of the program. */
-    private List<String> lines(Path page, String from, String to) throws IOException {
+    /** Returns the commands of a page from a heading to the next one, without the name of the program. */
+    private List<String> lines(Path page, String heading) throws IOException {
         String text = Files.readString(page);
-        return Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(text.substring(text.indexOf("\n## " + from + "\n"), text.indexOf("\n## " + to + "\n")))
+        int start = text.indexOf("# " + heading + "\n");
+        List<String> lines = Pattern.compile("(?s)```sh\n(.*?)```")
+                .matcher(text.substring(start, text.indexOf("\n##", start)))
                 .results()
                 .flatMap(block -> block.group(1).lines())
                 .map(line -> line.replaceFirst("^varve ", "")
@@ -76,6 +77,8 @@ class ShardsPageTest {
                         .replace("/mnt/backup", path("backup"))
                         .replace("keys.ndjson", path("keys.ndjson")))
                 .toList();
+        assertThat(lines).as(heading).isNotEmpty();
+        return lines;
     }
 
     private String path(String name) {
@@ -129,7 +132,7 @@ class ShardsPageTest {
 
     @Test
     void aTrialHasFourShardsOnFiveNodesKeepsThemAndDrainsANode() throws Exception {
-        String line = lines(PAGE, "Try them", "Enable shards").getFirst();
+        String line = lines(PAGE, "Try them").getFirst();
         List<String> shards =
                 start(line).lines().filter(each -> each.startsWith("shard ")).toList();
 
@@ -153,9 +156,9 @@ class ShardsPageTest {
     }
 
     private void runGrowing() throws IOException {
-        List<String> lines = new ArrayList<>(lines(PAGE, "Keep keys together", "The balancer"));
-        lines.addAll(lines(PAGE, "Add a node", "Split, keep and move"));
-        lines.addAll(lines(PAGE, "The balancer", "Limits"));
+        List<String> lines = new ArrayList<>(lines(PAGE, "Keep keys together"));
+        lines.addAll(lines(PAGE, "Drain a node"));
+        lines.addAll(lines(PAGE, "The balancer"));
         for (String line : lines) {
             succeed(line);
             if (line.startsWith("cluster drain")) {
@@ -175,9 +178,10 @@ class ShardsPageTest {
         start("dev-cluster --nodes 4");
         KEYS.forEach(key -> succeed("put " + key + " " + key.repeat(200)));
 
-        List<String> lines = new ArrayList<>(lines(PAGE, "Enable shards", "Add a node"));
-        lines.addAll(lines(PAGE, "Split, keep and move", "Keep keys together"));
-        lines.addAll(lines(BACKUPS, "Backups", "One shard is lost"));
+        List<String> lines = new ArrayList<>(lines(PAGE, "Enable shards"));
+        lines.add(lines(PAGE, "Keep keys together").getFirst());
+        lines.addAll(lines(PAGE, "Split, move and merge by hand"));
+        lines.addAll(lines(BACKUPS, "Back up shards"));
         for (String line : lines) {
             succeed(line.startsWith("shards move") ? withNodesOfThisCluster(line) : line);
         }
