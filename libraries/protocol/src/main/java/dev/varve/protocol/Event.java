@@ -24,10 +24,11 @@ import org.jspecify.annotations.Nullable;
  *           drill-failed, dropped
  * restore   store, keys                                                   the moment that was restored
  * delete    range, flushdb, flushall                 the database
- * shard     enable, split, move, refill, cancel      the (new) shard      the job
+ * shard     enable, split, merge, move, refill,      the (new) shard      the job
+ *           cancel
  *           transfer, transfer-failed                the shard            the reason
  *           outage, outage-end                       the shards           how long it lasted
- *           recover, balancer                                             the order
+ *           recover, restore, balancer                                    the order
  *           drain, drain-stop, drained                                    the node
  * </pre>
  *

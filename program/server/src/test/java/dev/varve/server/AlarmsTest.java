@@ -36,7 +36,7 @@ class AlarmsTest {
     private static final Path ROOT = Checkout.ROOT;
     private static final Path ALARMS = ROOT.resolve("packaging/monitoring/alarms.yml");
     private static final Path DASHBOARD = ROOT.resolve("packaging/monitoring/dashboard.json");
-    private static final Path MANUAL = ROOT.resolve("docs/operations/monitoring.md");
+    private static final Path MANUAL = ROOT.resolve("docs/reference/metrics.md");
 
     /** The labels that Prometheus adds to each series. */
     private static final Set<String> OF_PROMETHEUS = Set.of("job", "instance");

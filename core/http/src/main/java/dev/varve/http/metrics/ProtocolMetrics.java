@@ -68,7 +68,8 @@ public final class ProtocolMetrics {
                 .help("Time from the head of a request to its answer, by protocol.");
         CounterSnapshot.Builder slow = counter("varve_slow_requests", "Requests that took longer than --slow-request.");
         CounterSnapshot.Builder answered = counter("varve_commands", "Answered requests by command or route.");
-        CounterSnapshot.Builder errors = counter("varve_command_errors", "Requests that were answered with an error.");
+        CounterSnapshot.Builder errors = counter(
+                "varve_command_errors", "Requests that were answered with an error, including 404 and 412 of HTTP.");
         CounterSnapshot.Builder seconds = counter("varve_command_seconds", "Sum of the times of answered requests.");
         for (Protocol protocol : Protocol.values()) {
             Labels labels = Labels.of("protocol", protocol.label());

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** Sums the request metrics of all event loops. */
 final class RequestMetrics {
 
-    /** The errors for which docs/operations/monitoring.md has an alarm. */
+    /** The errors for which packaging/monitoring/alarms.yml has an alarm. */
     private static final Set<ErrorCode> ALARMING = EnumSet.of(
             ErrorCode.CORRUPTION,
             ErrorCode.DISK_FULL,
@@ -53,7 +53,7 @@ final class RequestMetrics {
                 latencies.build(),
                 Snapshots.counter(
                         "varve_plain_requests",
-                        "Answered requests that came without TLS.",
+                        "Answered requests that came without TLS, including probes.",
                         loops.stream().mapToLong(LoopMetrics::plain).sum()),
                 Snapshots.counter(
                         "varve_anonymous_requests",

@@ -41,7 +41,7 @@ final class SequencerMetrics {
         if (sums.max(each -> each.sequencer().expiry().keys()) >= 0) {
             metrics.add(Snapshots.gauge(
                     "varve_keys_with_deadline",
-                    "Keys that will expire, as the leader's last sweep has counted them.",
+                    "Keys that will expire, as the leader's last sweep has counted or estimated them. Absent until then.",
                     sums.sum(each -> Math.max(0, each.sequencer().expiry().keys()))));
         }
         return metrics;

@@ -25,7 +25,7 @@ final class StoreMetrics {
                 Snapshots.gauge("varve_ready", "1 if the store takes writes, else 0.", ready ? 1L : 0L),
                 Snapshots.gauge(
                         "varve_revision",
-                        "Revision of the last visible write.",
+                        "Revision of the last visible write; with shards, the highest one on this node.",
                         sums.max(each -> each.store().revision())),
                 Snapshots.counter(
                         "varve_writes",
@@ -121,10 +121,13 @@ final class StoreMetrics {
                         sums,
                         each -> each.store().movedBytes()),
                 Snapshots.gauge("varve_file_bytes", "Bytes of log, value segments and tables.", fileBytes),
-                Snapshots.gauge("varve_live_bytes", "Bytes of live data, as it was written.", liveBytes),
+                Snapshots.gauge(
+                        "varve_live_bytes",
+                        "Bytes of live data before compression, including kept log and old values that no merge has dropped yet.",
+                        liveBytes),
                 Snapshots.gauge(
                         "varve_space_amplification",
-                        "Ratio of the size of all files to the live data.",
+                        "Ratio of the size of all files to the live data. Retired shards raise it until they are deleted.",
                         liveBytes == 0 ? 1 : (double) fileBytes / liveBytes),
                 Snapshots.gauge(
                         "varve_collected_segments",

@@ -147,7 +147,7 @@ public final class NetworkContext {
                         input::usedBytes),
                 new Gauge(
                         "varve_unfinished_input_limit_bytes",
-                        "Memory of such input at which new requests wait in their sockets.",
+                        "Memory of unfinished input at which new requests wait in their sockets.",
                         input::capacityBytes),
                 new Gauge(
                         "varve_unsent_bytes",

@@ -11,7 +11,12 @@
  *       {@code LoadWindow}s, whose slices of time have sketches of {@code FrequentItems}.
  * </ul>
  *
- * <p>{@code Traffic} holds what all event loops share. {@code docs/reference/load.md} describes the results.
+ * <p>Each command of a pipeline is a request, and a transaction counts in the load as one request at {@code EXEC}. A
+ * request with several keys counts for each key, and they share its bytes equally. A script counts for the keys that it
+ * declares, and a range for its prefix or first bound. A request without keys, or without the right to them, counts
+ * only for its user and client. Probes, administration and watches make no load.
+ *
+ * <p>{@code Traffic} holds what all event loops share. {@code docs/manual/monitoring.md} explains the results.
  */
 @NullMarked
 package dev.varve.http.traffic;

@@ -36,9 +36,16 @@ public final class BackupMetrics {
                 metrics.addRepository(Labels.of("repository", name), status);
             }
         }
-        metrics.add("varve_backup_timestamp_seconds", "Time of the newest backup.", Labels.EMPTY, backup);
         metrics.add(
-                "varve_archive_timestamp_seconds", "All writes before this time are archived.", Labels.EMPTY, archive);
+                "varve_backup_timestamp_seconds",
+                "Time of the newest backup of all repositories.",
+                Labels.EMPTY,
+                backup);
+        metrics.add(
+                "varve_archive_timestamp_seconds",
+                "Some repository has all writes before this time.",
+                Labels.EMPTY,
+                archive);
         return metrics.gauges.values().stream()
                 .<MetricSnapshot>map(GaugeSnapshot.Builder::build)
                 .toList();
@@ -58,7 +65,7 @@ public final class BackupMetrics {
         if (progress.archive() != null) {
             add(
                     "varve_repository_archive_timestamp_seconds",
-                    "A repository has all writes before this time.",
+                    "A repository has all writes before this time. It also advances without writes.",
                     labels,
                     progress.archive());
             add("varve_repository_archive_age_limit_seconds", "An older archive counts as stopped.", labels, (double)

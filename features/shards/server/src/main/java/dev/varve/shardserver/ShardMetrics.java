@@ -75,7 +75,7 @@ public final class ShardMetrics {
                         resources.replicaLimit()),
                 Snapshots.gauge(
                         "varve_shard_split_limit",
-                        "With so many replicas on this node, none of its shards can be split.",
+                        "With this many replicas on this node, none of its shards can be split.",
                         resources.splitLimit()),
                 Snapshots.gauge(
                         "varve_shard_leaders",

@@ -75,7 +75,7 @@ public class ChecksTest {
         for (Finding finding : findings) {
             assertThat(finding.message()).endsWith(".");
             assertThat(finding.remedy()).endsWith(".");
-            assertThat(manual()).contains("\n| `" + finding.id() + "` |");
+            assertThat(page("docs/reference/findings.md")).contains("\n| `" + finding.id() + "` |");
         }
         return findings.stream()
                 .map(each -> each.severity().text() + " " + each.id() + (each.node() == null ? "" : " " + each.node()))
@@ -83,8 +83,12 @@ public class ChecksTest {
     }
 
     private static String manual() {
+        return page("docs/manual/monitoring.md");
+    }
+
+    private static String page(String path) {
         try {
-            return Files.readString(Checkout.file("docs/operations/doctor.md"));
+            return Files.readString(Checkout.file(path));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

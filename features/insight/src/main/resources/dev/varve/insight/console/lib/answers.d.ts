@@ -1,4 +1,4 @@
-// The answers of the server, as docs/reference/http-admin.md describes them. Only the type checker reads this file.
+// The answers of the server, as docs/reference/routes.md describes them. Only the type checker reads this file.
 
 export interface Reports<T> {
   nodes: (T & { node: string })[];
