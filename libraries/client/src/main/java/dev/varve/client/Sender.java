@@ -37,7 +37,7 @@ final class Sender implements AutoCloseable {
             .factory());
     private final ExecutorService virtualThreads = Executors.newThreadPerTaskExecutor(
             Thread.ofVirtual().name("varve-request").factory());
-    private final HttpClient http;
+    private final HttpClients clients;
     private final Waiter waiter;
 
     /** The time limit for the header of a call's response. */
@@ -48,14 +48,7 @@ final class Sender implements AutoCloseable {
         Duration connect = request.compareTo(options.connectTimeout()) < 0 ? request : options.connectTimeout();
         boolean outlasts = request.minus(connect).compareTo(AFTER_CONNECT_TIMEOUT) >= 0;
         this.headerTimeout = outlasts ? request : connect.plus(AFTER_CONNECT_TIMEOUT);
-        HttpClient.Builder builder = HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1)
-                .followRedirects(HttpClient.Redirect.NEVER)
-                .connectTimeout(connect);
-        if (options.tls() != null) {
-            builder.sslContext(options.tls());
-        }
-        this.http = builder.build();
+        this.clients = new HttpClients(connect, options.tls());
         this.waiter = waiter;
     }
 
@@ -67,7 +60,7 @@ final class Sender implements AutoCloseable {
      * Starts a request. Cancel the future to abort the request and close its connection.
      *
      * @param timeout the time limit for the header, or null for none. Afterwards the future fails with an
-     *     {@link HttpTimeoutException}
+     *     {@link HttpTimeoutException}. Only an upload has none
      */
     @SuppressWarnings("FutureReturnValueIgnored") // The callbacks report to the response.
     <T> CompletableFuture<HttpResponse<T>> start(
@@ -81,11 +74,12 @@ final class Sender implements AutoCloseable {
             return handler.apply(head);
         };
         boolean async = Thread.currentThread().getName().equals(AsyncVarveClient.THREAD_NAME);
+        boolean mayBlock = timeout == null || ServerUrls.isSecure(request.uri());
         Future<?> sending;
         try {
             sending = (async ? virtualThreads : threads).submit(() -> {
                 try {
-                    response.complete(waiter.send(http, request, timed));
+                    response.complete(waiter.send(clients.get(mayBlock), request, timed));
                 } catch (Throwable e) {
                     if (headerInTime.getNow(true)) { // Otherwise the timeout is the cause.
                         response.completeExceptionally(e);
@@ -117,7 +111,6 @@ final class Sender implements AutoCloseable {
     public void close() {
         threads.shutdown();
         virtualThreads.shutdown();
-        http.shutdownNow();
-        http.close();
+        clients.close();
     }
 }
