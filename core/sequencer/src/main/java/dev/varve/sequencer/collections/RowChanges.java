@@ -77,8 +77,12 @@ public final class RowChanges {
 
     /** @param existed whether the row exists until now */
     void put(byte[] rowKey, byte[] value, boolean existed) {
-        Change before = rows.get(rowKey);
-        set(rowKey, before, new Change(value, before == null ? !existed : before.isNew));
+        Change now = new Change(value, !existed);
+        Change before = rows.put(rowKey, now);
+        sizeBytes += bytes(rowKey, now) - bytes(rowKey, before);
+        if (before != null && before.isNew != now.isNew) {
+            rows.put(rowKey, new Change(value, before.isNew));
+        }
     }
 
     /** Deletes a row that exists. */

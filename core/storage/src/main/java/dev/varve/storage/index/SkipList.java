@@ -67,7 +67,7 @@ final class SkipList {
         lock.lock();
         try {
             int count = arrivals - linked;
-            if (count > FetchedPaths.KEYS_MAX && count >= linked / LINKED_FOR_EACH_SORTED) {
+            if (count > FetchedPaths.KEYS_MAX && (count >= linked / LINKED_FOR_EACH_SORTED || areNeighbours(count))) {
                 linkSorted(count);
             }
             while (linked < arrivals) {
@@ -76,6 +76,14 @@ final class SkipList {
         } finally {
             lock.unlock();
         }
+    }
+
+    /**
+     * Returns whether new nodes seem to lie together, as the rows of one collection do. Their digests are equal, so a
+     * search from the head would compare keys on each level.
+     */
+    private boolean areNeighbours(int count) {
+        return Nodes.digest(nodes.arrival(linked + count / 4)) == Nodes.digest(nodes.arrival(linked + count / 2));
     }
 
     private void linkSorted(int count) {
