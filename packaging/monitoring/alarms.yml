@@ -10,7 +10,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer Prometheus."
-          manual: docs/operations/cluster.md#a-node-is-not-ready
+          manual: docs/manual/troubles.md#a-node-is-down
 
       - alert: VarveNotWritable
         expr: varve_ready == 0
@@ -18,7 +18,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} takes no writes."
-          manual: docs/operations/server.md#health
+          manual: docs/manual/troubles.md#a-node-is-not-ready
 
       - alert: VarveNoLeader
         expr: varve_raft_leader_known == 0
@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} knows no leader."
-          manual: docs/operations/cluster.md#no-leader
+          manual: docs/manual/troubles.md#no-leader
 
       - alert: VarveRequestsFindNoLeader
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="no-leader"}[5m])) > 0
@@ -34,7 +34,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests to {{ $labels.instance }} failed for lack of a leader."
-          manual: docs/operations/cluster.md#no-leader
+          manual: docs/manual/troubles.md#no-leader
 
       - alert: VarvePeerUnreachable
         expr: varve_peer_reachable == 0
@@ -42,7 +42,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot reach the node {{ $labels.peer }}."
-          manual: docs/operations/cluster.md#a-node-was-away
+          manual: docs/manual/troubles.md#a-node-is-down
 
       - alert: VarvePeerFallsBehind
         expr: deriv(varve_peer_lag_entries[10m]) > 0
@@ -50,7 +50,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The lag of the node {{ $labels.peer }} keeps growing."
-          manual: docs/operations/cluster.md#a-node-was-away
+          manual: docs/manual/troubles.md#a-node-is-behind
 
       - alert: VarveDiskAlmostFull
         expr: varve_disk_free_bytes < 5e9
@@ -58,7 +58,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free."
-          manual: docs/operations/server.md#the-disk-is-full
+          manual: docs/manual/troubles.md#the-disk-is-full
 
       - alert: VarveStoreOutgrowsMemory
         expr: varve_metadata_bytes / varve_metadata_limit_bytes > 0.75
@@ -66,7 +66,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The store on {{ $labels.instance }} nears the largest size for its memory."
-          manual: docs/reference/limits.md#the-size-of-a-store
+          manual: docs/manual/limits.md#the-size-of-a-store
 
       - alert: VarveDiskFull
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="disk-full"}[5m])) > 0
@@ -74,7 +74,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses writes because a disk is full."
-          manual: docs/operations/server.md#the-disk-is-full
+          manual: docs/manual/troubles.md#the-disk-is-full
 
       - alert: VarveDiskFails
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="log-failed"}[5m])) > 0
@@ -82,7 +82,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write its log."
-          manual: docs/operations/repair.md#the-disk-fails
+          manual: docs/manual/troubles.md#the-disk-fails
 
       - alert: VarveDiskSlow
         expr: histogram_quantile(0.99, rate(varve_log_sync_duration_seconds_bucket[5m])) > 0.1
@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 of fsync on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
-          manual: docs/operations/server.md#writes-are-slow
+          manual: docs/manual/troubles.md#writes-are-slow
 
       # With shards, the times of all replicas of a node add up.
       - alert: VarveWritesStall
@@ -99,7 +99,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Writes on {{ $labels.instance }} have stood still, waiting for: {{ $labels.reason }}."
-          manual: docs/operations/server.md#writes-are-slow
+          manual: docs/manual/troubles.md#writes-are-slow
 
       - alert: VarveOutcomesUnknown
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="outcome-unknown"}[5m])) > 0
@@ -107,7 +107,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Clients of {{ $labels.instance }} do not learn whether their writes were applied."
-          manual: docs/operations/cluster.md#the-leader-changes
+          manual: docs/manual/troubles.md#requests-fail
 
       - alert: VarveInternalErrors
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="internal"}[5m])) > 0
@@ -115,7 +115,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has met a defect of Varve; its log has the details."
-          manual: docs/operations/monitoring.md#alarms
+          manual: docs/manual/troubles.md#requests-fail
 
       - alert: VarveRequestsMeetDamage
         expr: sum by (job, instance) (rate(varve_requests_total{outcome="corruption"}[5m])) > 0
@@ -123,7 +123,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Requests to {{ $labels.instance }} fail on damaged files."
-          manual: docs/operations/repair.md#damage
+          manual: docs/manual/troubles.md#files-are-damaged
 
       - alert: VarveDamageNotRepaired
         expr: varve_damaged_places > 0
@@ -131,7 +131,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The files of {{ $labels.instance }} have {{ $value }} damaged places."
-          manual: docs/operations/repair.md#damage
+          manual: docs/manual/troubles.md#files-are-damaged
 
       - alert: VarveReplicasDiffer
         expr: varve_replicas_differ == 1
@@ -139,7 +139,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has found nodes with different data."
-          manual: docs/operations/repair.md#compare-the-nodes
+          manual: docs/manual/troubles.md#nodes-have-different-data
 
       - alert: VarveRequestsWaitForMemory
         expr: varve_requests_waiting_for_memory > 0
@@ -147,7 +147,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests to {{ $labels.instance }} wait for memory."
-          manual: docs/reference/limits.md#memory
+          manual: docs/manual/limits.md#when-memory-is-short
 
       - alert: VarveCertificateExpires
         expr: varve_certificate_expires_seconds < 14 * 86400
@@ -155,7 +155,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} for {{ $labels.port }} expires within 14 days."
-          manual: docs/operations/cluster.md#certificates
+          manual: docs/manual/security.md#renew-a-certificate
 
       - alert: VarveSecretExpires
         expr: min by (job) (varve_secret_expires_seconds) < 7 * 86400
@@ -163,7 +163,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The secret of a user of {{ $labels.job }} expires within 7 days."
-          manual: docs/operations/users.md#replace-a-secret
+          manual: docs/manual/security.md#replace-a-secret
 
   # A cluster without shards has none of these metrics.
   - name: varve-shards
@@ -174,7 +174,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} ranges of keys in {{ $labels.job }} have no shard."
-          manual: docs/operations/shard-troubles.md#a-range-has-no-shard
+          manual: docs/manual/troubles.md#a-range-has-no-shard
 
       - alert: VarveShardNoLeader
         expr: varve_shard_replicas_without_leader > 0
@@ -182,7 +182,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} know no leader of their shard."
-          manual: docs/operations/shard-troubles.md#a-shard-has-no-leader
+          manual: docs/manual/troubles.md#a-shard-has-no-leader
 
       - alert: VarveShardLacksReplica
         expr: varve_shards_lacking_replicas + varve_shard_replicas_missing > 0
@@ -190,7 +190,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} knows {{ $value }} shards that lack a replica."
-          manual: docs/operations/shard-troubles.md#a-shard-has-lost-a-replica
+          manual: docs/manual/troubles.md#a-shard-has-lost-a-replica
 
       - alert: VarveShardWriteStalls
         expr: varve_prepared_row_age_seconds > 10
@@ -198,7 +198,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A write across shards keeps its keys locked on {{ $labels.instance }}."
-          manual: docs/operations/shard-troubles.md#a-shard-has-no-leader
+          manual: docs/manual/troubles.md#a-shard-has-no-leader
 
       - alert: VarveShardJobTooLong
         expr: max by (job) (varve_shard_job_age_seconds) > 3600
@@ -206,7 +206,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A split or move in {{ $labels.job }} has run for {{ $value | humanizeDuration }}."
-          manual: docs/operations/shard-troubles.md#a-move-does-not-end
+          manual: docs/manual/troubles.md#a-shard-job-does-not-end
 
       - alert: VarveShardSplitsStop
         expr: varve_shard_replicas >= varve_shard_split_limit
@@ -214,7 +214,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has too many replicas for further splits."
-          manual: docs/operations/shard-troubles.md#splits-stop
+          manual: docs/manual/troubles.md#splits-stop
 
       - alert: VarveShardTakesAllLoad
         expr: |
@@ -225,7 +225,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} of {{ $labels.job }} takes most of the load."
-          manual: docs/operations/shard-troubles.md#one-shard-takes-all-the-load
+          manual: docs/manual/troubles.md#one-shard-takes-all-the-load
 
   - name: varve-backups
     rules:
@@ -243,7 +243,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has reported no backup of the last 26 hours. {{ $labels.repository }}"
-          manual: docs/operations/monitoring.md#backups
+          manual: docs/manual/troubles.md#backups-fail
 
       # Only `varve backup run` archives the log. With `varve backup create`, remove the part from `or` on.
       - alert: VarveArchiveTooOld
@@ -255,7 +255,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has not archived its log for 5 minutes or more. {{ $labels.repository }}"
-          manual: docs/operations/monitoring.md#backups
+          manual: docs/manual/troubles.md#backups-fail
 
       - alert: VarveBackupFails
         expr: max by (job, repository, task) (varve_repository_failing) > 0
@@ -263,7 +263,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.task }} of {{ $labels.job }} in {{ $labels.repository }} fails."
-          manual: docs/operations/monitoring.md#backups
+          manual: docs/manual/troubles.md#backups-fail
 
       - alert: VarveDrillFailed
         expr: max by (job, repository) (varve_repository_drill_failed) > 0
@@ -271,4 +271,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last drill could not restore {{ $labels.job }} from {{ $labels.repository }}."
-          manual: docs/operations/monitoring.md#backups
+          manual: docs/manual/troubles.md#backups-fail

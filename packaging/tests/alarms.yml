@@ -125,7 +125,7 @@ tests:
           - exp_labels: {job: kv, instance: a, severity: warning}
             exp_annotations:
               summary: The disk of a has only 4GiB free.
-              manual: docs/operations/server.md#the-disk-is-full
+              manual: docs/manual/troubles.md#the-disk-is-full
 
   - name: a job is down whose servers have never answered, or have all died
     interval: 1m

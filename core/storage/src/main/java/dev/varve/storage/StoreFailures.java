@@ -140,6 +140,6 @@ final class StoreFailures {
                         + node.metadataBytes() + " bytes of heap, and the limit is " + node.metadataLimitBytes()
                         + ". Reads and deletes go on. Restart with more memory"
                         + (clusterLevel < ClusterLevel.VERSION_0_7 ? ", or let the level rise to 10" : "")
-                        + "; see docs/reference/limits.md#the-size-of-a-store");
+                        + "; see docs/manual/limits.md#the-size-of-a-store");
     }
 }

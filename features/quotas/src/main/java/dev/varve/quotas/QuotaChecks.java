@@ -33,7 +33,7 @@ public final class QuotaChecks {
                     ERROR,
                     node,
                     "On " + node + " " + FindingText.stopped(trouble),
-                    "Run 'varve scrub' on that node, and see docs/operations/repair.md."));
+                    "Run 'varve scrub' on that node, and see docs/manual/troubles.md#files-are-damaged."));
         }
         add(found, "quota-full", uses, use -> share(use) >= 1, "Writes are refused", SPACE_REMEDY);
         add(

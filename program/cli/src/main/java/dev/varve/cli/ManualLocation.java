@@ -24,7 +24,7 @@ final class ManualLocation {
     static String describe(Path jar) {
         for (Path home = jar.getParent(); home != null; home = home.getParent()) {
             if (Files.isRegularFile(home.resolve("docs/reference/options.md"))) {
-                return "Messages name pages such as docs/operations/users.md. They are in the manual:%n  %s%n"
+                return "Messages name pages such as docs/manual/security.md. They are in the manual:%n  %s%n"
                         .formatted(home.resolve("docs/README.md"));
             }
         }

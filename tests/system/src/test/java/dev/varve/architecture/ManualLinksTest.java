@@ -113,7 +113,7 @@ class ManualLinksTest {
                 }
             }
         }
-        assertThat(named).contains("docs/operations/users.md").anyMatch(page -> page.contains("#"));
+        assertThat(named).contains("docs/manual/security.md").anyMatch(page -> page.contains("#"));
         assertThat(broken).as("pages and headings that do not exist").isEmpty();
     }
 }

@@ -50,7 +50,7 @@ public final class RootOutage {
         return "If most voters are lost for good, "
                 + (status.sharded()
                         ? "run 'varve shards recover --all' on the machine of a remaining node, with its admin secret;"
-                                + " see docs/operations/shard-troubles.md."
+                                + " see docs/manual/troubles.md#recover-shards."
                         : "see --force-new-cluster in 'varve help server'.");
     }
 

@@ -22,7 +22,7 @@ public final class Problems {
             ErrorCode.UNAUTHENTICATED,
             "The request needs the secret of a user.",
             "Send it as the header \"Authorization: Bearer SECRET\", or as the password of Basic authentication. See"
-                    + " docs/operations/users.md.");
+                    + " docs/manual/security.md#users.");
 
     private Problems() {}
 
@@ -129,8 +129,7 @@ public final class Problems {
         return new Problem(
                 ErrorCode.NOT_READY,
                 sentence(reason),
-                "Wait if the node has just started. If this lasts, see \"A node is not ready\" in"
-                        + " docs/operations/cluster.md.");
+                "Wait if the node has just started. If this lasts, see docs/manual/troubles.md#a-node-is-not-ready.");
     }
 
     /** As {@link #notReady(String)}, with another remedy than to wait, unless that is null. */
@@ -212,7 +211,8 @@ public final class Problems {
                 new Problem(
                         ErrorCode.NOT_READY,
                         sentence(failure),
-                        "'varve cluster status' shows the members and their versions; see docs/operations/upgrade.md.");
+                        "'varve cluster status' shows the members and their versions; see"
+                                + " docs/manual/upgrade.md#levels.");
             case DISK_FULL ->
                 new Problem(
                         ErrorCode.DISK_FULL,

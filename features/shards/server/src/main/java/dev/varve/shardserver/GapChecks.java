@@ -33,8 +33,8 @@ final class GapChecks {
                 ? "The retired shard " + gap.retired() + " had these keys, so keep its files. Run"
                         + " 'varve shards recover --all', which gives these keys a new shard."
                 : "No retired shard has these keys. Restore a backup into a new cluster with 'varve restore'; see"
-                        + " docs/operations/restore-shards.md. Or run 'varve shards recover --all', which explains how to"
-                        + " give the range up.";
+                        + " docs/manual/backup.md#restore-shards. Or run 'varve shards recover --all', which"
+                        + " explains how to give the range up.";
     }
 
     private static String key(ShownKey key) {

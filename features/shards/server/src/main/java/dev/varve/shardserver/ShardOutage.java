@@ -99,6 +99,6 @@ final class ShardOutage {
 
     static String restoreAlone(@Nullable Integer shard) {
         return "restore a backup of this shard with 'varve restore REPOSITORY --shard " + shard
-                + " --data DIR'; see docs/operations/restore-shards.md.";
+                + " --data DIR'; see docs/manual/backup.md#one-shard-is-lost.";
     }
 }

@@ -436,9 +436,9 @@ final class RecoverAll {
         String open = names(leaderless.stream().filter(id -> !needsBackup(id)));
         List<String> sentences = new ArrayList<>();
         if (!lost.isEmpty()) {
-            sentences.add(
-                    "No running node can recover " + lost + ". Start a node that has the data, or restore a"
-                            + " backup. 'varve restore --shard' restores a shard alone; see docs/operations/restore-shards.md.");
+            sentences.add("No running node can recover " + lost + ". Start a node that has the data, or restore a"
+                    + " backup. 'varve restore --shard' restores a shard alone; see"
+                    + " docs/manual/backup.md#one-shard-is-lost.");
         }
         leaderless.stream()
                 .filter(id -> needsBackup(id) && isRefused(id, FailureReason.ONLY_OLDER_REPLICAS))

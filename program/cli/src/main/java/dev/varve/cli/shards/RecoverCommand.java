@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Recovers a shard whose majority is lost for good, from one of its replicas.",
             "That replica becomes the only voter, and writes that it lacks are lost. The command says what can be lost,"
-                    + " and asks before it changes anything. Read docs/operations/shard-troubles.md first.",
+                    + " and asks before it changes anything. Read docs/manual/troubles.md#recover-shards first.",
             "Each node first keeps a copy of its replica. 'varve restore COPY --all --into URL' reads its keys.",
             "A shard that has lost all replicas needs --restored or --empty.",
             "-o json prints the recovery. With --all it prints the recoveries, and the shards without a leader."

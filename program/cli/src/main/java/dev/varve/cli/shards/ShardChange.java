@@ -72,7 +72,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
             description = {
                 "Turns a running cluster into one with shards, for good.",
                 "All keys are in shard 1 at first. The command"
-                        + " asks before it changes anything. Read docs/operations/shards.md first.",
+                        + " asks before it changes anything. Read docs/manual/shards.md first.",
                 OUTPUT
             })
     static final class Enable extends ShardChange {

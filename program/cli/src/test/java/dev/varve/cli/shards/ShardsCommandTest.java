@@ -578,7 +578,7 @@ class ShardsCommandTest {
                 .isEqualTo(ExitCode.FAILED);
         assertThat(shell.out()).isEqualTo("Recovered shard 2.\n");
         assertThat(shell.err())
-                .contains("No running node can recover shard 1.", "docs/operations/restore-shards.md")
+                .contains("No running node can recover shard 1.", "docs/manual/backup.md#one-shard-is-lost")
                 .doesNotContain("again");
     }
 
