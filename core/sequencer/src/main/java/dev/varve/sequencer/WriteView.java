@@ -753,7 +753,7 @@ final class WriteView extends LimitedView {
 
     @Override
     long overheadBytes() {
-        long halves = 2 + (scan == null ? 0 : 1) + (deletedRanges == null ? 0 : 1);
+        long halves = 2L + (scan == null ? 0 : 1) + (deletedRanges == null ? 0 : 1);
         long objects = halves * changes.size() / 2 + (deadRows == null ? 0 : deadRows.count());
         return CHANGE_OBJECT_BYTES * objects + 2 * (keyBytes + deadlineBytes) + openedBytes + eventMemory();
     }

@@ -117,11 +117,11 @@ final class ShardSnapshots implements StoredKeys, AutoCloseable {
     @Override
     public List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
         List<ShardSnapshot> owners = keys.stream().map(this::with).toList();
-        Map<ShardSnapshot, List<byte[]>> asked = new IdentityHashMap<>();
+        IdentityHashMap<ShardSnapshot, List<byte[]>> asked = new IdentityHashMap<>();
         for (int i = 0; i < keys.size(); i++) {
             asked.computeIfAbsent(owners.get(i), _ -> new ArrayList<>()).add(keys.get(i));
         }
-        Map<ShardSnapshot, Iterator<@Nullable Stored>> answers = new IdentityHashMap<>();
+        IdentityHashMap<ShardSnapshot, Iterator<@Nullable Stored>> answers = new IdentityHashMap<>();
         List<@Nullable Stored> found = new ArrayList<>(keys.size());
         for (ShardSnapshot owner : owners) {
             Iterator<@Nullable Stored> answer = answers.computeIfAbsent(
