@@ -75,6 +75,16 @@ public final class FallbackKeys implements StoredKeys {
     }
 
     @Override
+    public List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
+        try {
+            return local.several(keys, lengthMax);
+        } catch (StoreException e) {
+            requireDamage(e);
+            return StoredKeys.super.several(keys, lengthMax);
+        }
+    }
+
+    @Override
     public @Nullable Stored part(byte[] key, int from, int to, boolean resident) {
         try {
             return local.part(key, from, to, resident);
