@@ -1,11 +1,11 @@
 package dev.varve.client;
 
-import java.io.IOException;
 import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.RejectedExecutionException;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * The JDK's HTTP clients of one Varve client, each built at its first use. Thread-safe.
  *
  * <p>Most requests use a client without an executor, whose selector thread also parses the responses. That saves about
- * a third of a request's time. The selector must never wait, so TLS and uploads use a client with a pool of threads.
+ * a third of a request's time. TLS and uploads run code that may block the selector, so their client has a pool.
  */
 final class HttpClients implements AutoCloseable {
 
@@ -31,10 +31,15 @@ final class HttpClients implements AutoCloseable {
         this.tls = tls;
     }
 
-    /** @param mayBlock whether the request runs code of the program, such as a stream or a trust manager */
-    synchronized HttpClient get(boolean mayBlock) throws IOException {
+    /**
+     * Returns the client for a request.
+     *
+     * @param mayBlock whether the request runs code of the program, such as a stream or a trust manager
+     * @throws RejectedExecutionException after {@link #close}
+     */
+    synchronized HttpClient get(boolean mayBlock) {
         if (closed) {
-            throw new IOException("the client is closed");
+            throw new RejectedExecutionException("the client is closed");
         }
         return clients.computeIfAbsent(mayBlock, this::build);
     }

@@ -74,12 +74,12 @@ final class Sender implements AutoCloseable {
             return handler.apply(head);
         };
         boolean async = Thread.currentThread().getName().equals(AsyncVarveClient.THREAD_NAME);
-        boolean mayBlock = timeout == null || ServerUrls.isSecure(request.uri());
         Future<?> sending;
         try {
+            HttpClient http = clients.get(timeout == null || ServerUrls.isSecure(request.uri()));
             sending = (async ? virtualThreads : threads).submit(() -> {
                 try {
-                    response.complete(waiter.send(clients.get(mayBlock), request, timed));
+                    response.complete(waiter.send(http, request, timed));
                 } catch (Throwable e) {
                     if (headerInTime.getNow(true)) { // Otherwise the timeout is the cause.
                         response.completeExceptionally(e);
