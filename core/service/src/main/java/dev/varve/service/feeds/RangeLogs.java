@@ -23,14 +23,13 @@ public interface RangeLogs {
     /**
      * A revision of a range that has all writes which were answered before some moment, and its keys then.
      *
-     * @param inDoubt covers the keys of the writes across ranges that wait long for their outcome; null if none does.
+     * @param inDoubt covers the keys of the writes across ranges that wait long for their outcome.
      *     Such a write may have been answered, although the revision lacks it
      */
-    record Confirmed(
-            long revision, Descriptor range, @Nullable KeyRange inDoubt) {
+    record Confirmed(long revision, Descriptor range, List<KeyRange> inDoubt) {
 
         public Confirmed(long revision, Descriptor range) {
-            this(revision, range, null);
+            this(revision, range, List.of());
         }
     }
 

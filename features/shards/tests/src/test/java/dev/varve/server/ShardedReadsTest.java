@@ -746,12 +746,14 @@ class ShardedReadsTest {
     void aWatchFromNowBeginsAfterThePreparedWritesOfItsKeys() throws IOException {
         String node = cluster.without(cluster.shardOf("b"));
         AttemptId attempt = prepare("b");
+        AttemptId beyond = prepare("d");
         CompletableFuture<WatchClient> begun = async(() -> new WatchClient(cluster.http(node), "?prefix=b"));
         try (WatchClient other = new WatchClient(cluster.http(node), "?prefix=c");
                 WatchClient hasty = new WatchClient(cluster.http(node), "?prefix=b&timeout=1500ms")) {
             assertThat(other.status()).isEqualTo(200);
             assertThat(hasty.status()).isEqualTo(503);
         } finally {
+            call("d", new ShardRequest.Finish(beyond, ShardRequest.Finish.ABORTED));
             commit(attempt, "b");
         }
         try (WatchClient watch = begun.join()) {

@@ -21,6 +21,7 @@ import dev.varve.sharding.protocol.ShardReply;
 import dev.varve.sharding.protocol.ShardRequest;
 import dev.varve.sharding.replicas.ShardParts;
 import dev.varve.storage.KeyRange;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -44,13 +45,15 @@ final class ShardRevisions {
             Codec.ofFields(
                     ShardRevisions::write,
                     in -> new Confirmed(
-                            in.i64(), Descriptor.decode(in.longBytes()), in.hasMore() ? in.range() : null)));
+                            in.i64(),
+                            Descriptor.decode(in.longBytes()),
+                            in.hasMore() ? in.list(in::range) : List.of())));
 
     /** Stands for a revision in a question that asks for a ReadIndex round. */
     static final long CURRENT = -1;
 
     /** A prepared write is in doubt after so long. Confirmations then no longer wait for it. */
-    private static final long PREPARED_MILLIS_MAX = FeedRpc.WAIT_MILLIS_MAX / 2;
+    private static final Duration PREPARED_MAX = Duration.ofMillis(FeedRpc.WAIT_MILLIS_MAX / 2);
 
     /** A node raises a shard at most 20 times a second. */
     private static final long RAISE_MILLIS = 50;
@@ -94,7 +97,7 @@ final class ShardRevisions {
 
     private static BodyWriter write(BodyWriter out, Confirmed now) {
         out.i64(now.revision()).longBytes(now.range().encode());
-        return now.inDoubt() == null ? out : out.range(now.inDoubt());
+        return now.inDoubt().isEmpty() ? out : out.list(now.inDoubt(), out::range);
     }
 
     /** Answers a node, which may be this one. It leaves the thread that applies entries, whose users may be old. */
@@ -103,14 +106,16 @@ final class ShardRevisions {
             throw new Refusal();
         }
         long deadlineNanos = logs.peers().in(FeedRpc.WAIT_MILLIS_MAX).nanos();
-        CompletableFuture<@Nullable KeyRange> reached = after == CURRENT
+        CompletableFuture<PreparedKeys.@Nullable Moment> reached = after == CURRENT
                 ? Tasks.future(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, done))
                         .thenCompose(_ ->
                                 afterPrepared(logs, ShardParts.view(replica).prepared()))
                 : Tasks.future(done -> replica.awaitRevision(after + 1, deadlineNanos, done))
                         .thenApply(_ -> null);
         return reached.handleAsync(
-                (inDoubt, failure) -> {
+                (prepared, failure) -> {
+                    // Before the revision, which then has each write that is not listed.
+                    List<KeyRange> inDoubt = prepared == null ? List.of() : prepared.locked();
                     long revision = replica.store().revision();
                     if (after == CURRENT
                             ? failure != null || ShardLogs.isFrozen(replica)
@@ -122,21 +127,17 @@ final class ShardRevisions {
                 step -> logs.later(step, 0));
     }
 
-    /**
-     * Waits for the writes that are prepared by now, since their clients may have been answered. The result covers the
-     * keys that are in doubt, or is null.
-     */
-    private static CompletableFuture<@Nullable KeyRange> afterPrepared(ShardLogs logs, PreparedKeys prepared) {
-        CompletableFuture<@Nullable KeyRange> result = new CompletableFuture<>();
-        Runnable cancel = prepared.await(KeyRange.all(), () -> result.complete(null));
+    /** Waits for the writes that are prepared by now and not in doubt, since their clients may have been answered. */
+    private static CompletableFuture<PreparedKeys.@Nullable Moment> afterPrepared(ShardLogs logs, PreparedKeys keys) {
+        PreparedKeys.Moment prepared = keys.now();
+        CompletableFuture<PreparedKeys.@Nullable Moment> result = new CompletableFuture<>();
+        Runnable cancel = prepared.awaitYounger(PREPARED_MAX, () -> result.complete(prepared));
         if (!result.isDone()) {
-            PreparedKeys.Waiting oldest = prepared.oldest();
-            long ageMillis = oldest == null ? 0 : oldest.age().toMillis();
             Runnable giveUp = () -> {
                 cancel.run();
-                result.complete(prepared.hull());
+                result.complete(prepared);
             };
-            logs.later(giveUp, Math.max(0, PREPARED_MILLIS_MAX - ageMillis));
+            logs.later(giveUp, PREPARED_MAX.toMillis());
         }
         return result;
     }

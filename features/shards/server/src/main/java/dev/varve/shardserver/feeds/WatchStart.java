@@ -76,9 +76,7 @@ final class WatchStart {
 
     private void place(List<RangeLogs.Confirmed> shards) {
         for (RangeLogs.Confirmed shard : shards) {
-            if (position == LogFeed.NOW
-                    && shard.inDoubt() != null
-                    && shard.inDoubt().overlaps(keys)) {
+            if (position == LogFeed.NOW && shard.inDoubt().stream().anyMatch(keys::overlaps)) {
                 askAgain("a write across shards has locked keys of shard "
                         + shard.range().id() + ", and its outcome"
                         + " is open. Try again when all its shards have a leader (`varve shards list`)");

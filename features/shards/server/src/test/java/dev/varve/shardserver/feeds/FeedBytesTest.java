@@ -61,7 +61,7 @@ class FeedBytesTest {
         answer(
                 "revision with keys in doubt",
                 ShardRevisions.REVISION,
-                new RangeLogs.Confirmed(4, Descriptor.UNSHARDED, new KeyRange(bytes("b"), null)));
+                new RangeLogs.Confirmed(4, Descriptor.UNSHARDED, List.of(new KeyRange(bytes("b"), null))));
         GoldenFile.compare("feeds.txt", lines.toString());
     }
 

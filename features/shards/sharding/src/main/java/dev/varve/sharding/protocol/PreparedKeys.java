@@ -27,6 +27,7 @@ import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +52,11 @@ public final class PreparedKeys {
 
     /** Each reader looks at every range, so few of them are kept. */
     private static final int RANGE_BYTES = 8 << 10;
+
+    /** {@link Moment#locked} lists so many keys of a row, and so many bytes of all rows. */
+    private static final int LISTED_MAX = 256;
+
+    private static final int LISTED_BYTES_MAX = 64 << 10;
 
     private static final long OPEN = Long.MAX_VALUE;
 
@@ -86,9 +92,13 @@ public final class PreparedKeys {
             bytes += OPEN_KEY_BYTES + key.length;
         }
         for (KeyRange range : row.locks.ranges()) {
-            bytes += OPEN_KEY_BYTES + Descriptor.start(range).length + (range.end() == null ? 0 : range.end().length);
+            bytes += memoryOf(range);
         }
         return bytes;
+    }
+
+    private static long memoryOf(KeyRange range) {
+        return (long) OPEN_KEY_BYTES + Descriptor.start(range).length + (range.end() == null ? 0 : range.end().length);
     }
 
     private static final class Waiter {
@@ -196,10 +206,12 @@ public final class PreparedKeys {
 
     /** Like the other method, for the rows that have a key of any of some ranges. */
     public Runnable await(List<KeyRange> ranges, Runnable then) {
+        return await(row -> ranges.stream().anyMatch(row.locks::overlaps), then);
+    }
+
+    private Runnable await(Predicate<Row> isAwaited, Runnable then) {
         synchronized (this) {
-            List<Row> rows = open.values().stream()
-                    .filter(row -> ranges.stream().anyMatch(row.locks::overlaps))
-                    .toList();
+            List<Row> rows = open.values().stream().filter(isAwaited).toList();
             if (!rows.isEmpty()) {
                 Waiter waiter = new Waiter(rows, then);
                 waiters.add(waiter);
@@ -208,6 +220,48 @@ public final class PreparedKeys {
         }
         then.run();
         return () -> {};
+    }
+
+    /** Returns the rows that are prepared now. */
+    public synchronized Moment now() {
+        return new Moment(Set.copyOf(open.values()));
+    }
+
+    /** The rows that were prepared at one moment. */
+    public final class Moment {
+
+        private final Set<Row> rows;
+
+        private Moment(Set<Row> rows) {
+            this.rows = rows;
+        }
+
+        /** Like {@link PreparedKeys#await(KeyRange, Runnable)}, for those of the rows that are younger than an age. */
+        public Runnable awaitYounger(Duration age, Runnable then) {
+            long sinceNanos = ticker.getAsLong() - age.toNanos();
+            return await(row -> rows.contains(row) && row.addedNanos - sinceNanos > 0, then);
+        }
+
+        /** Returns the keys and ranges of the rows that are not finished yet, or one range around many. */
+        public List<KeyRange> locked() {
+            List<KeyRange> parts = new ArrayList<>();
+            for (Row row : rows) {
+                if (row.finished == OPEN) {
+                    List<byte[]> keys = row.locks.keys();
+                    if (keys.size() > LISTED_MAX) {
+                        parts.add(KeyRange.closed(keys.getFirst(), keys.getLast()));
+                    } else {
+                        keys.forEach(key -> parts.add(KeyRange.closed(key, key)));
+                    }
+                    parts.addAll(row.locks.ranges());
+                }
+            }
+            List<KeyRange> union = new RangeSet(parts).ranges();
+            return union.stream().mapToLong(PreparedKeys::memoryOf).sum() <= LISTED_BYTES_MAX
+                    ? union
+                    : List.of(new KeyRange(
+                            union.getFirst().start(), union.getLast().end()));
+        }
     }
 
     private synchronized void cancel(Waiter waiter) {
@@ -238,22 +292,6 @@ public final class PreparedKeys {
     /** Returns the number of prepared rows. */
     public synchronized int count() {
         return open.size();
-    }
-
-    /** Returns the smallest range with the keys of all prepared rows, or null if there are none. */
-    public synchronized @Nullable KeyRange hull() {
-        List<KeyRange> parts = new ArrayList<>();
-        for (Row row : open.values()) {
-            List<byte[]> keys = row.locks.keys();
-            if (!keys.isEmpty()) {
-                parts.add(KeyRange.closed(keys.getFirst(), keys.getLast()));
-            }
-            parts.addAll(row.locks.ranges());
-        }
-        List<KeyRange> union = new RangeSet(parts).ranges();
-        return union.isEmpty()
-                ? null
-                : new KeyRange(union.getFirst().start(), union.getLast().end());
     }
 
     /** Returns the oldest prepared row, or null. Its age counts from when this replica has applied or loaded it. */
