@@ -69,7 +69,8 @@ final class FoundingAgain {
         }
         if (wanted && done) {
             logger.info(
-                    "--force-new-cluster has no effect: this node was already started with it in its current cluster");
+                    "--force-new-cluster has no effect: this node was already started with it in its current cluster."
+                            + " Remove the option; it works again after one start without it");
             return false;
         }
         if (wanted && (directory.manifest().state().isSharded() || files.exists(path.resolve(FileName.SHARDS)))) {

@@ -100,7 +100,9 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(names = "--if-empty", description = "With --data: change nothing and exit with 0 if DIR has a store.")
     private boolean ifEmpty;
 
-    @Option(names = "--drop-users", description = "With --data: delete all users, so that the store is like a new one.")
+    @Option(
+            names = "--drop-users",
+            description = "With --data: delete all users. Like a new one, the store then needs no secret.")
     private boolean dropUsers;
 
     @Option(

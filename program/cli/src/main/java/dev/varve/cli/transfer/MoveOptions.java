@@ -35,7 +35,8 @@ final class MoveOptions {
     @Option(
             names = "--mirror",
             description = "Redis: like --overwrite, and also delete the keys that Redis does not have, within the"
-                    + " databases, the prefix and the pattern of the import. It shows their number, and asks.")
+                    + " databases, the prefix and the pattern of the import. It shows their number, and asks."
+                    + " That includes the keys which a program has already written to Varve.")
     private boolean mirror;
 
     @Option(
