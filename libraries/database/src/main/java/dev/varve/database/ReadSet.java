@@ -19,6 +19,8 @@ final class ReadSet {
     // These fit the limits of a server for one request.
     private static final int REQUEST_KEYS_MAX = 10_000;
     private static final int REQUEST_KEY_BYTES_MAX = 512 << 10;
+    private static final int COMMIT_CONDITIONS_MAX = 65_535;
+    private static final int COMMIT_RANGES_MAX = 8_192;
 
     private final Backend backend;
     private final List<Condition> conditions = new ArrayList<>();
@@ -86,13 +88,50 @@ final class ReadSet {
         return new Part(from, to, found.items());
     }
 
-    /** Returns the conditions under which all reads are still true. */
-    List<Condition> stillTrue() {
+    /**
+     * Returns the conditions under which all reads are still true.
+     *
+     * @param others the number of further conditions of the commit
+     * @throws DatabaseException if a server would not take them. An embedded store has the same limit, so that a
+     *     program's tests meet it
+     */
+    List<Condition> stillTrue(int others) {
+        long pages = conditions.stream()
+                .filter(Condition.RangeUnchanged.class::isInstance)
+                .count();
+        if (conditions.size() + others > COMMIT_CONDITIONS_MAX || pages > COMMIT_RANGES_MAX) {
+            throw new DatabaseException(
+                    DatabaseException.Kind.REFUSED,
+                    "a transaction that writes can have " + COMMIT_CONDITIONS_MAX + " reads, of which "
+                            + COMMIT_RANGES_MAX + " may be pages, but this one has read " + (conditions.size() - pages)
+                            + " keys and " + pages + " pages; read ranges in large pages, or split the transaction",
+                    null);
+        }
         return conditions;
     }
 
-    /** Returns the conditions under which all reads were true at the moment of the last request. */
-    List<Condition> ofOneMoment() {
-        return conditions.subList(0, lastRequest);
+    /**
+     * Returns the conditions under which all reads were true at the moment of the last request, in parts that each fit
+     * a request. A condition that holds later has held then, so the parts may be checked one after the other.
+     */
+    List<List<Condition>> ofOneMoment() {
+        List<List<Condition>> parts = new ArrayList<>();
+        int from = 0;
+        long bytes = 0;
+        for (int i = 0; i < lastRequest; i++) {
+            bytes += keyBytes(conditions.get(i));
+            if (i + 1 == lastRequest || i + 1 - from == COMMIT_RANGES_MAX || bytes >= REQUEST_KEY_BYTES_MAX) {
+                parts.add(conditions.subList(from, i + 1));
+                from = i + 1;
+                bytes = 0;
+            }
+        }
+        return parts;
+    }
+
+    private static int keyBytes(Condition read) {
+        return read instanceof Condition.RangeUnchanged range
+                ? range.start().length + range.end().length
+                : ((Condition.KeyUnchanged) read).key().length;
     }
 }

@@ -169,9 +169,17 @@ public final class Transaction implements Tables {
     /** Makes the writes. Returns false if a read has become wrong, and nothing was written. */
     boolean commit() {
         ended = true;
+        if (!writes.isEmpty()) {
+            return commit(reads.stillTrue(locks.size()));
+        }
+        List<List<Condition>> parts = reads.ofOneMoment();
+        return parts.isEmpty() ? commit(List.of()) : parts.stream().allMatch(this::commit);
+    }
+
+    private boolean commit(List<Condition> ofReads) {
         List<Condition> conditions = new ArrayList<>();
         locks.forEach(lock -> conditions.add(lock.condition()));
-        conditions.addAll(writes.isEmpty() ? reads.ofOneMoment() : reads.stillTrue());
+        conditions.addAll(ofReads);
         if (conditions.isEmpty() && writes.isEmpty()) {
             return true;
         }

@@ -44,6 +44,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -438,6 +439,29 @@ abstract class DatabaseContract {
             assertThat(watch.next()).containsExactly(new RowChange.Delete<>(NINE, true));
         }
         assertFails(Kind.POSITION_LOST, () -> db.watch(left, Key.of(), "1-1"));
+    }
+
+    @Test
+    @Tag("proof")
+    void onlyATransactionThatWritesIsLimitedInItsReads() {
+        List<Key> keys = IntStream.range(0, 80_000).mapToObj(Key::of).toList();
+        Key middle = keys.get(40_000);
+        db.put(right, middle, 1L);
+        AtomicInteger runs = new AtomicInteger();
+
+        List<Long> read = db.transactAndGet(tx -> {
+            List<Long> values = tx.getAll(right, keys);
+            if (runs.incrementAndGet() == 1) {
+                db.put(right, middle, 2L);
+            }
+            return values;
+        });
+
+        assertThat(read).hasSize(keys.size()).filteredOn(Objects::nonNull).containsExactly(2L);
+        assertThatThrownBy(() -> db.transact(
+                        tx -> tx.put(left, ONE, (long) tx.getAll(right, keys).size())))
+                .hasMessageContaining("has read 80000 keys");
+        assertThat(db.get(left, ONE)).isNull();
     }
 
     @Test
