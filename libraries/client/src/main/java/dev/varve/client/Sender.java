@@ -1,6 +1,8 @@
 package dev.varve.client;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.ConnectException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -88,6 +90,8 @@ final class Sender implements AutoCloseable {
             });
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(new IOException("the client is closed", e));
+        } catch (UncheckedIOException e) { // The JDK's client was not built, so nothing was sent.
+            return CompletableFuture.failedFuture(new ConnectException(e.getMessage()).initCause(e));
         }
         if (timeout != null) {
             long nanos = TimeUnit.NANOSECONDS.convert(waiter.headerTimeout(request, timeout));

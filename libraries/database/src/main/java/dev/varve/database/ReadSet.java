@@ -22,6 +22,9 @@ final class ReadSet {
     private static final int COMMIT_CONDITIONS_MAX = 65_535;
     private static final int COMMIT_RANGES_MAX = 8_192;
 
+    /** So many fit the memory for locks across shards, also on a small server. */
+    private static final int CHECKED_READS_MAX = 4_096;
+
     private final Backend backend;
     private final List<Condition> conditions = new ArrayList<>();
 
@@ -120,7 +123,7 @@ final class ReadSet {
         long bytes = 0;
         for (int i = 0; i < lastRequest; i++) {
             bytes += keyBytes(conditions.get(i));
-            if (i + 1 == lastRequest || i + 1 - from == COMMIT_RANGES_MAX || bytes >= REQUEST_KEY_BYTES_MAX) {
+            if (i + 1 == lastRequest || i + 1 - from == CHECKED_READS_MAX || bytes >= REQUEST_KEY_BYTES_MAX) {
                 parts.add(conditions.subList(from, i + 1));
                 from = i + 1;
                 bytes = 0;
