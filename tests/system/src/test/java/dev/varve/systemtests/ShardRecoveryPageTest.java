@@ -2,10 +2,12 @@ package dev.varve.systemtests;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.Main;
 import dev.varve.client.Change;
+import dev.varve.client.PositionLostException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
@@ -127,7 +129,7 @@ class ShardRecoveryPageTest {
     }
 
     @Test
-    void aWatchAndTheArchiveGoOnWhenTheSurvivorLacksTheLastWrite() throws Exception {
+    void aWatchBeginsAgainAndTheArchiveGoesOnWhenTheSurvivorLacksTheLastWrite() throws Exception {
         tell(this::loseAWrite);
     }
 
@@ -297,7 +299,8 @@ class ShardRecoveryPageTest {
 
             assertThat(expect(0, List.of("get apple", "get tomato"))).doesNotContain("lost");
             try (VarveClient client = survivor.client();
-                    Watch watch = client.watch(new byte[0], lost)) {
+                    Watch watch = client.watch(new byte[0], null)) {
+                assertThatThrownBy(() -> client.watch(new byte[0], lost)).isInstanceOf(PositionLostException.class);
                 client.put(bytes("kiwi"), bytes("later"));
                 assertThat(Objects.requireNonNull(watch.next()).changes())
                         .singleElement()
