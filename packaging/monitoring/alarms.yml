@@ -245,12 +245,11 @@ groups:
           summary: "{{ $labels.job }} has reported no backup of the last 26 hours. {{ $labels.repository }}"
           manual: docs/manual/troubles.md#backups-fail
 
-      # Only `varve backup run` archives the log. With `varve backup create`, remove the part from `or` on.
+      # Only `varve backup run` archives the log, so this stays silent if you make only nightly backups.
       - alert: VarveArchiveTooOld
         expr: |
           abs(time() - max by (job, repository) (varve_repository_archive_timestamp_seconds))
             > max by (job, repository) (varve_repository_archive_age_limit_seconds)
-          or (count by (job) (varve_build_info) unless on (job) varve_repository_archive_timestamp_seconds)
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -140,7 +140,7 @@ tests:
           - {labels: '{job="varve"}', value: 1}
           - {labels: '{job="kv"}', value: 1}
 
-  - name: the backups of one cluster do not hide that another has none
+  - name: nightly backups need no archive, and the backups of one cluster do not hide that another has none
     interval: 1m
     input_series:
       - {series: 'varve_build_info{job="saved", instance="a"}', values: 1x20}
@@ -151,7 +151,7 @@ tests:
         values: -90000x10 stale
       - {series: 'varve_build_info{job="forgotten", instance="c"}', values: 1x20}
     promql_expr_test:
-      - expr: count by (job) (ALERTS{alertname="VarveBackupTooOld", alertstate="firing"})
+      - expr: count by (job) (ALERTS{alertname=~"Varve(Backup|Archive)TooOld", alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - {labels: '{job="forgotten"}', value: 1}
@@ -173,7 +173,7 @@ tests:
       - expr: count by (job) (ALERTS{alertname=~"Varve(Backup|Archive)TooOld", alertstate="firing"})
         eval_time: 20m
         exp_samples:
-          - {labels: '{job="dropped"}', value: 2}
+          - {labels: '{job="dropped"}', value: 1}
           - {labels: '{job="ahead"}', value: 2}
 
   - name: each alarm of shards fires, but not for elections, short jobs, or nodes that each have their busy shard
