@@ -18,6 +18,7 @@ import dev.varve.transfer.Outage;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.DataCheck;
 import dev.varve.transfer.dump.DumpFile;
+import dev.varve.transfer.dump.RdbSource;
 import dev.varve.transfer.follow.ExactDeadlines;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.UnfinishedMoves;
@@ -152,10 +153,11 @@ public final class ImportCommand implements Callable<Integer> {
         RedisScope scope = source.scope(console);
         move.validate(scope != null);
         try (Source items = source.open(console, connection, wait, keepGoing)) {
-            if (move.mirrors()) {
-                source.requireAllShards(items);
+            RdbSource snapshots = move.mirrors() ? source.checkedSnapshots(items) : null;
+            if (snapshots != null) {
+                snapshots.requireAllShards();
             }
-            return move.checks() ? check(items) : transfer(items, scope);
+            return move.checks() ? check(items) : transfer(items, snapshots, scope);
         }
     }
 
@@ -172,7 +174,7 @@ public final class ImportCommand implements Callable<Integer> {
         return ReportText.print(console, new FindingsReport(findings, List.of(), List.of()), move.format());
     }
 
-    private int transfer(Source items, @Nullable RedisScope scope) throws IOException {
+    private int transfer(Source items, @Nullable RdbSource snapshots, @Nullable RedisScope scope) throws IOException {
         try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
             if (items instanceof RedisSource redis) {
                 redis.requireOtherThan(
@@ -184,8 +186,9 @@ public final class ImportCommand implements Callable<Integer> {
             } else if (context != null) {
                 requireNoMove(context);
             }
-            try (ImportEnd end =
-                            context == null ? null : new ImportEnd(context, items, leaveOut.allowed(), overwrites());
+            try (ImportEnd end = context == null
+                            ? null
+                            : new ImportEnd(context, items, snapshots, leaveOut.allowed(), overwrites());
                     Journal journal = journal(source.fingerprint(items))) {
                 return run(items, journal, client, end);
             }

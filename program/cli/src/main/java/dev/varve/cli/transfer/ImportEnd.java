@@ -12,6 +12,7 @@ import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.compare.Surplus;
+import dev.varve.transfer.dump.RdbSource;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.StoredReplicas;
 import dev.varve.transfer.importer.Importer;
@@ -36,6 +37,9 @@ final class ImportEnd implements AutoCloseable {
     private final Console console;
     private final Source source;
 
+    /** The source, if it consists of snapshots that must not lack a shard. */
+    private final @Nullable RdbSource snapshots;
+
     /** Null if Varve had no keys in the scope, so that none can be surplus. */
     private final @Nullable Surplus surplus;
 
@@ -50,11 +54,14 @@ final class ImportEnd implements AutoCloseable {
     private @Nullable Long found;
 
     /** Call it before the import. */
-    ImportEnd(MoveContext move, Source source, Set<Loss.Kind> allowed, boolean overwrites) throws IOException {
+    ImportEnd(
+            MoveContext move, Source source, @Nullable RdbSource snapshots, Set<Loss.Kind> allowed, boolean overwrites)
+            throws IOException {
         this.move = move;
         this.overwrites = overwrites;
         this.console = move.console();
         this.source = source;
+        this.snapshots = snapshots;
         this.replicas = source instanceof RedisSource redis ? rememberReplicas(move, redis, allowed) : null;
         boolean hasKeys = move.varve().hasAny(move.scope().ranges(false));
         this.surplus = hasKeys || move.options().mirrors()
@@ -161,9 +168,13 @@ final class ImportEnd implements AutoCloseable {
         if (move.varve().isRestricted()) {
             console.say("Only the keys were examined that this user may read.");
         }
+        String objection = snapshots == null ? null : snapshots.objectionToDeleting(keys.slots());
         if (count == 0) {
             console.say("Varve has no keys to delete.");
             return true;
+        } else if (objection != null) {
+            console.say(objection);
+            return false;
         } else if (keys.noted() == 0 && !move.options().allowsEmptySource()) {
             console.say("Nothing was deleted, because the source has no keys for this import. It may have lost its data"
                     + " in a restart. To delete the keys, add --allow-empty-source.");

@@ -266,16 +266,15 @@ final class SourceOptions {
     }
 
     /**
-     * Call it before the keys that the source lacks are deleted. {@code --format rdb} turns the check off only for
-     * files that are named one by one. A directory may need that option to choose among its files.
+     * Returns snapshots that must not lack a shard, or null. {@code --format rdb} turns that check off only for files
+     * that are named one by one. A directory may need that option to choose among its files.
      */
-    void requireAllShards(Source items) {
+    @Nullable
+    RdbSource checkedSnapshots(Source items) {
         boolean isConfirmed = format != null
                 && files != null
                 && files.areNamedBy(names().stream().map(Path::of).toList());
-        if (!isConfirmed && items instanceof RdbSource snapshots) {
-            snapshots.requireAllShards();
-        }
+        return !isConfirmed && items instanceof RdbSource snapshots ? snapshots : null;
     }
 
     /** The address of a source that {@link #isRedis}. */

@@ -74,7 +74,11 @@ class RedisBackupsTest extends RedisFixture {
 
     /** Returns a snapshot of strings, as a node of a Valkey cluster writes it. */
     private String snapshot(String name, List<String> keys) throws IOException {
-        StringBuilder file = new StringBuilder("REDIS0011\372\11slot-info\0050,1,0");
+        return snapshot(name, "REDIS0011\372\11slot-info\0050,1,0", keys);
+    }
+
+    private String snapshot(String name, String header, List<String> keys) throws IOException {
+        StringBuilder file = new StringBuilder(header);
         keys.forEach(key -> file.append("\0" + (char) key.length() + key + (char) name.length() + name));
         file.append("\377" + "\0".repeat(Long.BYTES));
         return Files.write(directory.resolve(name), file.toString().getBytes(ISO_8859_1))
@@ -170,6 +174,31 @@ class RedisBackupsTest extends RedisFixture {
         assertThat(stored()).hasSize(keys.size());
         run(OK, "import", high, "--mirror", "--yes", "--format", "rdb", "--replace-live-data");
         assertThat(stored()).hasSize(keys.size() - lowKeys);
+    }
+
+    /** Before Redis 7.4, a snapshot does not say that it is of a cluster. */
+    @Test
+    @Follows({"Name the files of all shards in one command. To delete the keys, name each file, and add --format rdb."})
+    void theKeysToDeleteRevealTheMissingShardOfAnOldCluster() throws Exception {
+        List<String> keys = IntStream.range(0, 30).mapToObj(i -> "order:" + i).toList();
+        List<String> highKeys = keys.stream().filter(key -> !isLow(key)).toList();
+        String low = snapshot(
+                "low.rdb",
+                "REDIS0010",
+                keys.stream().filter(RedisBackupsTest::isLow).toList());
+        String high = snapshot("high.rdb", "REDIS0010", highKeys);
+        run(OK, "import", low, high);
+
+        run(FAILED, "import", high, "--mirror", "--yes");
+        assertThat(shell.err()).contains("Nothing was deleted", "the snapshot of a shard", "add --format rdb");
+        assertThat(stored()).hasSize(keys.size());
+
+        run(OK, "import", snapshot("later.rdb", "REDIS0010", keys.subList(15, 30)), "--mirror", "--yes");
+        assertThat(stored()).as("keys of all slots were deleted in Redis").hasSize(15);
+
+        run(OK, "import", low, high, "--mirror", "--yes", "--replace-live-data");
+        run(OK, "import", high, "--mirror", "--yes", "--format", "rdb", "--replace-live-data");
+        assertThat(stored()).containsOnlyKeys(highKeys);
     }
 
     @Test

@@ -5,12 +5,14 @@ import dev.varve.transfer.Meter;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.RedisCluster;
 import dev.varve.transfer.redis.RedisScope;
 import dev.varve.transfer.summary.KeySummary;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -27,9 +29,11 @@ public final class Surplus implements AutoCloseable {
 
     private static final int BATCH_BYTES_MAX = 128 << 10;
 
+    private final RedisScope scope;
     private final Comparison comparison;
     private final SortedSummaries found;
     private final List<byte[]> examples = new ArrayList<>();
+    private final BitSet slots = new BitSet();
 
     /** Why the noted keys are not all keys of the source, or null. */
     private @Nullable TransferException failure;
@@ -38,6 +42,7 @@ public final class Surplus implements AutoCloseable {
 
     /** @param directory for temporary files */
     public Surplus(RedisScope scope, Path directory, InstantSource clock) {
+        this.scope = scope;
         this.comparison = Comparison.ofNames(scope, directory, clock);
         this.found = new SortedSummaries(directory, SortedSummaries.RUN_BYTES);
     }
@@ -92,6 +97,7 @@ public final class Surplus implements AutoCloseable {
         comparison.compare(varve, keys, difference -> {
             if (difference.kind() == Difference.Kind.SURPLUS) {
                 found.add(KeySummary.of(difference.key()));
+                slots.set(RedisCluster.slot(scope.name(difference.key())));
                 if (examples.size() < EXAMPLES_MAX) {
                     examples.add(difference.key());
                 }
@@ -103,6 +109,11 @@ public final class Surplus implements AutoCloseable {
     /** Returns the first keys that were found. */
     public List<byte[]> examples() {
         return List.copyOf(examples);
+    }
+
+    /** Returns the hash slots of the keys that were found. */
+    public BitSet slots() {
+        return (BitSet) slots.clone();
     }
 
     /** Deletes the keys that were found. */

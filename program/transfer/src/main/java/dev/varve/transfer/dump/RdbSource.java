@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -71,6 +72,7 @@ public final class RdbSource implements Source {
     private final Omissions omissions = new Omissions();
     private final SortedSet<Integer> foreignDatabases = new TreeSet<>();
     private final SortedMap<String, byte[]> libraries = new TreeMap<>();
+    private final UsedSlots slots = new UsedSlots();
     private final Placement placement;
     private final Extent extent;
 
@@ -142,12 +144,26 @@ public final class RdbSource implements Source {
         return new RdbSource(name, commands, placement, extent, false);
     }
 
-    /** Throws a {@link TransferException} if the files are evidently only some shards of a cluster */
+    /** Throws a {@link TransferException} if the files are evidently only some shards of a cluster. */
     public void requireAllShards() {
         if (missingSlots != null) {
             throw new TransferException(missingSlots + " Nothing was imported, because --mirror would delete the keys"
                     + " of that shard. If that is intended, name each file, and add --format rdb.");
         }
+    }
+
+    /**
+     * Returns why some keys must not be deleted, or null. Call it behind the last item.
+     *
+     * @param surplus the hash slots of the keys that the snapshots lack
+     */
+    public @Nullable String objectionToDeleting(BitSet surplus) {
+        String range = slots.rangeOnlyOf(surplus);
+        return range == null
+                ? null
+                : "Nothing was deleted, because only Varve has keys in the hash slots " + range + ", so the snapshot of"
+                        + " a shard seems to be missing. Name the files of all shards in one command. To delete the"
+                        + " keys, name each file, and add --format rdb.";
     }
 
     /**
@@ -198,6 +214,7 @@ public final class RdbSource implements Source {
                 ? Long.MAX_VALUE
                 : placement.deadline(key.deadlineMillis()) - clock.millis();
         if (beginsKey) {
+            slots.add(key.name());
             isExpired = leftMillis <= 0;
             expired += isExpired ? 1 : 0;
         }

@@ -57,6 +57,11 @@ public final class RedisScope {
         return text(name).startsWith(beginning) && (match == null || match.matches(Prefix.strip(prefix, name)));
     }
 
+    /** Returns the name in Redis of a key that this scope {@link #contains}. */
+    public byte[] name(byte[] key) {
+        return Prefix.strip(prefix, isInOtherDatabase(key) ? RedisKey.of(key).name() : key);
+    }
+
     /** Database 0 has no keys of other databases, unless the prefix of the import leads there. */
     private boolean isInOtherDatabase(byte[] key) {
         return text(key).startsWith(Database.PREFIX) && (allDatabases || !beginning.startsWith(Database.PREFIX));
