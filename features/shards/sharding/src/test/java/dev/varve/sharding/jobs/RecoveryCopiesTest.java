@@ -1,6 +1,7 @@
 package dev.varve.sharding.jobs;
 
 import static dev.varve.sequencer.Sender.SYSTEM;
+import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -21,6 +22,7 @@ import dev.varve.testkit.CallKind;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.IoCall;
+import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -137,6 +139,39 @@ class RecoveryCopiesTest {
         Eventually.until("b has both copies", () -> copies("b").size() == 2);
         assertThat(FileName.parseAll(cluster.disk("b").list(Path.of(copies("b").getLast()))))
                 .contains(Manifest.find(before).orElseThrow());
+    }
+
+    @Test
+    void theIdOfAShardThatOnlyLostNodesKnewIsNotUsedAgain() throws IOException {
+        List<String> lost = List.of("b", "c");
+        SimulatedFileSystem beforeSplit = cluster.disk("a").killed();
+        cluster.replaceDisk("a", cluster.disk("a").killed());
+        cluster.start(cluster.names);
+        int forgotten = cluster.run("a", admin -> admin.splitAt(bytes("m"), SYSTEM, soon()))
+                .child();
+        cluster.stop(cluster.names);
+        cluster.replaceDisk("a", beforeSplit);
+        cluster.forgetAcknowledged("first");
+
+        cluster.start(List.of("a"));
+        var _ = recover(0, true);
+        var _ = recover(1, true);
+        int split = cluster.run("a", admin -> admin.splitAt(bytes("g"), SYSTEM, soon()))
+                .child();
+        int merged =
+                cluster.run("a", admin -> admin.merge(1, split, SYSTEM, soon())).child();
+        assertThat(List.of(split, merged)).doesNotContain(forgotten);
+
+        for (String node : lost) {
+            cluster.start(List.of(node));
+            cluster.until(
+                    "the forgotten shard is deleted",
+                    () -> cluster.node(node).unready() == null
+                            && ShardHost.of(cluster.node(node)).report(forgotten) == null);
+            assertThat(copies(node)).anyMatch(copy -> copy.contains("/" + forgotten + ".saved"));
+        }
+        cluster.putEverywhere("second");
+        cluster.verify();
     }
 
     @Test

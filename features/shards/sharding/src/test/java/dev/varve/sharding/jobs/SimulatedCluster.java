@@ -229,7 +229,11 @@ final class SimulatedCluster implements AutoCloseable {
     }
 
     void wipe(String name) {
-        disks.put(name, new SimulatedFileSystem());
+        replaceDisk(name, new SimulatedFileSystem());
+    }
+
+    void replaceDisk(String name, SimulatedFileSystem disk) {
+        disks.put(name, disk);
     }
 
     /** Cuts the power of a machine. Any thread may do that, also within a call of a disk. */
