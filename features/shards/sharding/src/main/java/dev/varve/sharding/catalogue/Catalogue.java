@@ -26,19 +26,17 @@ import org.jspecify.annotations.Nullable;
 public final class Catalogue implements ShardPlaces {
 
     /** The catalogue of a cluster without shards. */
-    public static final Catalogue EMPTY = new Catalogue(
-            0,
-            Balancing.DEFAULT,
-            new TreeSet<>(),
-            new TreeMap<>(),
-            GoneShards.NONE,
-            new TreeSet<>(Arrays::compareUnsigned),
-            new TreeSet<>(Arrays::compareUnsigned),
-            new TreeMap<>());
+    public static final Catalogue EMPTY = empty(0);
 
     /** So many ended jobs keep their rows. */
     static final int ENDED_JOBS_MAX = 32;
 
+    private static final int BLOCK_IDS = 1000;
+
+    /** After so many recoveries of the root, an epoch gets the same blocks of ids again. */
+    private static final int BLOCK_TURNS = 10;
+
+    private final int rootEpoch;
     private final int replicas;
     private final Balancing balancing;
     private final NavigableSet<String> drained;
@@ -116,6 +114,7 @@ public final class Catalogue implements ShardPlaces {
     public record Forgotten(long job) implements Change {}
 
     private Catalogue(
+            int rootEpoch,
             int replicas,
             Balancing balancing,
             NavigableSet<String> drained,
@@ -124,6 +123,7 @@ public final class Catalogue implements ShardPlaces {
             NavigableSet<byte[]> kept,
             NavigableSet<byte[]> pins,
             NavigableMap<Long, Job> jobs) {
+        this.rootEpoch = rootEpoch;
         this.replicas = replicas;
         this.balancing = balancing;
         this.drained = drained;
@@ -138,6 +138,20 @@ public final class Catalogue implements ShardPlaces {
         listed.values().forEach(shard -> shard.descriptor.children().forEach(child -> all.add(child.id())));
         all.removeIf(gone::contains);
         this.ids = List.copyOf(all);
+    }
+
+    /** Returns a catalogue without rows, for a root that was recovered so many times. */
+    public static Catalogue empty(int rootEpoch) {
+        return new Catalogue(
+                rootEpoch,
+                0,
+                Balancing.DEFAULT,
+                new TreeSet<>(),
+                new TreeMap<>(),
+                GoneShards.NONE,
+                new TreeSet<>(Arrays::compareUnsigned),
+                new TreeSet<>(Arrays::compareUnsigned),
+                new TreeMap<>());
     }
 
     /** Returns this catalogue after some changes. */
@@ -167,7 +181,7 @@ public final class Catalogue implements ShardPlaces {
                 case Forgotten old -> newJobs.remove(old.job);
             }
         }
-        return new Catalogue(count, settings, newDrained, newListed, newGone, newKept, newPins, newJobs);
+        return new Catalogue(rootEpoch, count, settings, newDrained, newListed, newGone, newKept, newPins, newJobs);
     }
 
     /**
@@ -335,6 +349,18 @@ public final class Catalogue implements ShardPlaces {
     public int nextShardId() {
         int highest = Math.max(gone.highest(), ids.isEmpty() ? 0 : ids.getLast());
         return jobs.values().stream().mapToInt(Job::child).reduce(highest, Math::max) + 1;
+    }
+
+    /**
+     * Returns the id for a new shard. Nodes that a recovery of the root has left behind may know ids that this catalogue
+     * lacks, and may return. So the epochs of the root take turns at the blocks of ids.
+     *
+     * @param skipped so many of the free ids are left out
+     */
+    public int newShardId(int skipped) {
+        int id = nextShardId() + skipped;
+        int foreignBlocks = Math.floorMod(rootEpoch - id / BLOCK_IDS, BLOCK_TURNS);
+        return foreignBlocks == 0 ? id : (id / BLOCK_IDS + foreignBlocks) * BLOCK_IDS + skipped;
     }
 
     @Override

@@ -236,7 +236,8 @@ public final class MapKeeper implements ShardPlaces {
                 Function<RangeItem, Catalogue.Change> decoder = row -> CatalogueRows.decode(row.key(), row.value());
                 List<Catalogue.Change> rows = rows(state, snapshot, CatalogueRows.SETTINGS, CatalogueRows.JOB, decoder);
                 rows.addAll(rows(state, snapshot, PinRow.KIND, PinRow.KIND, decoder));
-                update(Catalogue.EMPTY.with(rows), enter(readEpoch) ? snapshot : -1, descriptors(state, snapshot));
+                Catalogue read = Catalogue.empty(readEpoch).with(rows);
+                update(read, enter(readEpoch) ? snapshot : -1, descriptors(state, snapshot));
             } finally {
                 state.releaseSnapshot(snapshot);
             }

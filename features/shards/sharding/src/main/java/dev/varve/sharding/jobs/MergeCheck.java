@@ -65,7 +65,7 @@ final class MergeCheck {
         target.leader.memberNodes().forEach(node -> checkNode(node, target.row.id(), source.bytes));
         MergePlan plan = new MergePlan(
                 catalogue.nextJobNumber(),
-                RecoveryCheck.newShardId(catalogue, picture),
+                catalogue.newShardId(0),
                 target.row.descriptor().version(),
                 source.row.descriptor(),
                 source.row.epoch());

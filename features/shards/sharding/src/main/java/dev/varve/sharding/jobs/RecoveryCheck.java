@@ -22,11 +22,6 @@ import org.jspecify.annotations.Nullable;
 /** Accepts or refuses the recovery of a group, by pure functions. A refusal is as in {@link RequestCheck}. */
 public final class RecoveryCheck {
 
-    private static final int BLOCK_IDS = 1000;
-
-    /** After so many recoveries of the root, an epoch gets the same blocks again. */
-    private static final int BLOCK_TURNS = 10;
-
     private RecoveryCheck() {}
 
     public static String name(int shard) {
@@ -282,18 +277,6 @@ public final class RecoveryCheck {
         if (!LostMerges.next(catalogue, picture).isEmpty()) {
             throw later("the root was recovered, and has yet to list the merges that it has lost");
         }
-    }
-
-    /**
-     * Returns the id for the shard of a split or merge. Nodes that a recovery of the root has left behind may know ids
-     * that the catalogue lacks, and may return. So the epochs of the root take turns at the blocks of ids.
-     */
-    static int newShardId(Catalogue catalogue, Picture picture) {
-        NodeReport.Replica root = picture.leader(Descriptor.ROOT);
-        int next = catalogue.nextShardId();
-        int block = next / BLOCK_IDS;
-        int skipped = Math.floorMod((root == null ? 0 : root.epoch()) - block, BLOCK_TURNS);
-        return skipped == 0 ? next : (block + skipped) * BLOCK_IDS;
     }
 
     private static boolean isConfirmed(NodeReport.@Nullable Replica leader, Catalogue catalogue) {

@@ -224,16 +224,7 @@ public final class RequestCheck {
     }
 
     private Job split(Job.Kind kind, int shard, byte @Nullable [] key, List<String> nodes) {
-        return job(
-                kind,
-                Job.Step.FLUSH,
-                shard,
-                RecoveryCheck.newShardId(catalogue, picture),
-                key,
-                nodes,
-                null,
-                null,
-                null);
+        return job(kind, Job.Step.FLUSH, shard, catalogue.newShardId(0), key, nodes, null, null, null);
     }
 
     // ---- Moves ----

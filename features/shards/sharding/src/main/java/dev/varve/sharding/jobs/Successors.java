@@ -36,7 +36,7 @@ public final class Successors {
 
     /** Returns a lost shard after a split that no log has. So its child has no first members. */
     static Descriptor divided(Descriptor lost, byte[] key, Catalogue catalogue) {
-        Descriptor split = lost.split(key, catalogue.nextShardId() + SKIPPED_IDS, List.of());
+        Descriptor split = lost.split(key, catalogue.newShardId(SKIPPED_IDS), List.of());
         return new Descriptor(
                 lost.id(),
                 lost.version() + SKIPPED_VERSIONS,
@@ -65,7 +65,7 @@ public final class Successors {
     }
 
     static Descriptor of(int parent, KeyRange range, Catalogue catalogue) {
-        return new Descriptor(catalogue.nextShardId() + SKIPPED_IDS, 1, range, parent, List.of());
+        return new Descriptor(catalogue.newShardId(SKIPPED_IDS), 1, range, parent, List.of());
     }
 
     /** Plans an empty successor for the first range without a shard. Returns null if there is no such range. */

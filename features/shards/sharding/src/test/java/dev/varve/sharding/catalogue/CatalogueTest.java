@@ -150,6 +150,21 @@ class CatalogueTest {
     }
 
     @Test
+    void eachEpochOfTheRootHasItsOwnIds() {
+        assertThat(newIds(0, 3)).containsExactly(4, 104);
+        assertThat(newIds(1, 3)).containsExactly(1000, 1100);
+        assertThat(newIds(1, 1000)).containsExactly(1001, 1101);
+        assertThat(newIds(2, 3)).as("above those that epoch 1 may have used").containsExactly(2000, 2100);
+        assertThat(newIds(0, 999)).containsExactly(10_000, 10_100);
+    }
+
+    /** Returns the ids for a split, and for a successor. */
+    private static List<Integer> newIds(int rootEpoch, int highest) {
+        Catalogue catalogue = Catalogue.empty(rootEpoch).with(Catalogue.EMPTY.markingGone(List.of(highest)));
+        return List.of(catalogue.newShardId(0), catalogue.newShardId(100));
+    }
+
+    @Test
     void aMergeOccupiesThreeIds() {
         Catalogue catalogue = Catalogue.EMPTY.with(List.of(merge()));
         assertThat(List.of(1, 2, 3)).allMatch(shard -> catalogue.jobOf(shard) != null);
