@@ -178,7 +178,7 @@ class RedisBackupsTest extends RedisFixture {
 
     /** Before Redis 7.4, a snapshot does not say that it is of a cluster. */
     @Test
-    @Follows({"Name the files of all shards in one command. To delete the keys, name each file, and add --format rdb."})
+    @Follows({"To delete the keys, name each snapshot as a file of its own, and add --format rdb."})
     void theKeysToDeleteRevealTheMissingShardOfAnOldCluster() throws Exception {
         List<String> keys = IntStream.range(0, 30).mapToObj(i -> "order:" + i).toList();
         List<String> highKeys = keys.stream().filter(key -> !isLow(key)).toList();

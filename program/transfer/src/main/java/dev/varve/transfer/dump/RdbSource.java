@@ -163,7 +163,7 @@ public final class RdbSource implements Source {
                 ? null
                 : "Nothing was deleted, because only Varve has keys in the hash slots " + range + ", so the snapshot of"
                         + " a shard seems to be missing. Name the files of all shards in one command. To delete the"
-                        + " keys, name each file, and add --format rdb.";
+                        + " keys, name each snapshot as a file of its own, and add --format rdb.";
     }
 
     /**
