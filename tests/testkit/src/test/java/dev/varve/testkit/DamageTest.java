@@ -13,6 +13,7 @@ import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.ValueSegmentFooter;
 import dev.varve.storage.log.Segment;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -85,9 +86,18 @@ class DamageTest {
         CheckedStore.checkClosedInOrder(machine);
         SimulatedDisk disk = ending == Ending.CLOSED ? machine.files().disk() : scenario.beforeClose();
         List<Path> paths =
-                disk.paths().stream().filter(path -> disk.sizeBytes(path) > 0).toList();
+                disk.paths().stream().filter(path -> hasContent(disk, path)).toList();
         assertThat(paths.toString()).contains(".log", ".values", ".table", ".manifest");
         return new Fixture(disk, scenario.model(), paths, ending == Ending.CLOSED ? 0 : UNPROVEN);
+    }
+
+    /** A kill can leave the next segment with its size, but without its header. */
+    private static boolean hasContent(SimulatedDisk disk, Path path) {
+        try {
+            return Flips.used(disk.bytes(path)) > 0;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     @ParameterizedTest
