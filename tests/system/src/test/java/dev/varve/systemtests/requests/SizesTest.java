@@ -76,7 +76,7 @@ class SizesTest {
 
     /** What an error about a size must name: the option, or the limit if there is no option. */
     private static final Pattern NAMES_LIMIT = Pattern.compile(
-            "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds|size from) \\d|\\d characters).*");
+            "(?s).*(--[a-z]+|(limit is|route is|at most|more than|longer than|exceeds|size from) \\d|\\d characters).*");
 
     /** The rows whose only value may exceed the limit of values. */
     private static final Pattern UPLOADS =
