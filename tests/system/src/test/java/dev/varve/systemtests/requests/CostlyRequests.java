@@ -23,6 +23,7 @@ final class CostlyRequests {
     static final int MEMBERS = 2_000;
 
     private static final int RIGHTS = 100;
+    private static final int RANGES_MAX = 1_000;
 
     static final String PREFIX = "greedy/";
     static final String KEY = PREFIX + "key";
@@ -275,7 +276,10 @@ final class CostlyRequests {
     }
 
     private static int repeats(Row row) {
-        return !row.has("<") ? 1 : row.isFor("PUT /v1/users/{id}") ? RIGHTS : MEMBERS;
+        if (!row.has("<")) {
+            return 1;
+        }
+        return row.isFor("PUT /v1/users/{id}") ? RIGHTS : row.has("\"ranges\":[<") ? RANGES_MAX : MEMBERS;
     }
 
     /** Returns the entry of the server's tables that a row is for. */
