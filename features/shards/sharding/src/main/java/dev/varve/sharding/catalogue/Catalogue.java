@@ -352,8 +352,8 @@ public final class Catalogue implements ShardPlaces {
     }
 
     /**
-     * Returns the id for a new shard. Nodes that a recovery of the root has left behind may know ids that this catalogue
-     * lacks, and may return. So the epochs of the root take turns at the blocks of ids.
+     * Returns the id for a new shard. Nodes that a recovery of the root has left behind may know ids that this
+     * catalogue lacks, and may return. So the epochs of the root take turns at the blocks of ids.
      *
      * @param skipped so many of the free ids are left out
      */
