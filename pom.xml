@@ -5,7 +5,7 @@
 
   <groupId>dev.varve</groupId>
   <artifactId>varve-parent</artifactId>
-  <version>0.7.0-SNAPSHOT</version>
+  <version>0.7.0</version>
   <packaging>pom</packaging>
   <name>Varve</name>
   <description>A replicated, persistent, ordered key/value store whose log is the database.</description>
@@ -56,7 +56,7 @@
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
     <!-- One fixed time for every entry of every archive, so that two builds of one commit give the same
          bytes (under one JDK: the manifest names the one that Maven ran under). -->
-    <project.build.outputTimestamp>2027-01-04T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2027-01-10T00:00:00Z</project.build.outputTimestamp>
     <!-- Relative to each module. The launcher's build (-Dquick) has its own, so that classes which were compiled
          without the checks never pass for checked ones. -->
     <varve.build.directory>target</varve.build.directory>
