@@ -251,7 +251,7 @@ class LauncherTest {
         Path config = Files.writeString(directory.resolve("node.yaml"), "memory: 256MiB\nraft: \"[::1]:7000\"\n");
         assertThat(launch(Map.of(), "server", "--config", config.toString())).contains(quickOnly);
         assertThat(launch(Map.of(), "server", "--memory=383MiB", "--raft", "n1:7000"))
-                .contains(quickOnly);
+                .contains(quickOnly, "-XX:ReservedCodeCacheSize=18m");
         assertThat(launch(Map.of(), "server", "--memory=384MiB", "--raft=n1:7000"))
                 .doesNotContain(quickOnly);
         assertThat(launch(Map.of(), "server", "--memory=256MiB")).doesNotContain(quickOnly);

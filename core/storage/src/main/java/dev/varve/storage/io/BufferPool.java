@@ -1,33 +1,41 @@
 package dev.varve.storage.io;
 
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.List;
 
 /**
- * Lends direct buffers. They are reused, since a new one takes memory until the next garbage collection. Thread-safe.
+ * Lends direct buffers, and keeps as many as have been in use at once, up to a limit. Only the pages that were written
+ * take memory. Those of a buffer that it does not keep are freed at once, since a garbage collection may be far off.
+ * Thread-safe.
  */
 public final class BufferPool {
 
     private static final int LARGEST_KEPT_BYTES = 4 << 20;
-    private static final int BUFFERS_KEPT = 4;
+
+    /** The heap is the measure of a process's memory. A small container has little room beside it. */
+    private static final long KEPT_BYTES_MAX =
+            Math.clamp(Runtime.getRuntime().maxMemory() / 24, LARGEST_KEPT_BYTES, 16 << 20);
 
     private final int leastBytes;
+    private final long keptBytesMax;
 
-    /** The most recently used come first. Guarded by this, like the following fields. */
+    /** The most recently used come first. Guarded by this, like the following field. */
     private final ArrayDeque<ByteBuffer> buffers = new ArrayDeque<>();
 
     private long keptBytes;
-    private long keptBytesMax;
 
     /** @param leastBytes size of the smallest buffer */
     public BufferPool(int leastBytes) {
-        this.leastBytes = leastBytes;
+        this(leastBytes, KEPT_BYTES_MAX);
     }
 
-    /** Lets the pool keep more than four buffers, as long as all together have at most this size. */
-    public synchronized void keepUpTo(long bytes) {
-        keptBytesMax = bytes;
+    BufferPool(int leastBytes, long keptBytesMax) {
+        this.leastBytes = leastBytes;
+        this.keptBytesMax = keptBytesMax;
     }
 
     /** Lends a cleared buffer of at least this size. */
@@ -42,17 +50,31 @@ public final class BufferPool {
                 }
             }
         }
-        return ByteBuffer.allocateDirect(Math.max(leastBytes, bytes));
+        return LazyMemory.allocatePages(Math.max(leastBytes, bytes)).asByteBuffer();
     }
 
-    /** Returns a buffer. The pool drops the least recently used, so small ones cannot keep out a large one. */
-    public synchronized void giveBack(ByteBuffer buffer) {
-        if (buffer.capacity() <= LARGEST_KEPT_BYTES) {
-            buffers.addFirst(buffer);
-            keptBytes += buffer.capacity();
+    /**
+     * Returns a buffer, whose contents are then lost. The pool drops the least recently used, so small ones cannot keep
+     * out a large one.
+     */
+    public void giveBack(ByteBuffer buffer) {
+        for (ByteBuffer dropped : buffer.capacity() <= LARGEST_KEPT_BYTES ? keep(buffer) : List.of(buffer)) {
+            LazyMemory.discard(MemorySegment.ofBuffer(dropped.clear()));
         }
-        while (buffers.size() > BUFFERS_KEPT && keptBytes > keptBytesMax) {
-            keptBytes -= buffers.removeLast().capacity();
+    }
+
+    /** Returns the buffers that must go instead. */
+    private synchronized List<ByteBuffer> keep(ByteBuffer buffer) {
+        buffers.addFirst(buffer);
+        keptBytes += buffer.capacity();
+        if (keptBytes <= keptBytesMax) {
+            return List.of();
         }
+        List<ByteBuffer> dropped = new ArrayList<>();
+        while (keptBytes > keptBytesMax) {
+            dropped.add(buffers.removeLast());
+            keptBytes -= dropped.getLast().capacity();
+        }
+        return dropped;
     }
 }

@@ -17,8 +17,6 @@ final class CallMemory {
     /** Larger transfers are split. */
     private static final int LARGEST_BYTES = 256 << 10;
 
-    private static final int BORROWERS_MAX = 64;
-
     final MemorySegment state = Arena.ofAuto().allocate(LinuxFunctions.STATE_LAYOUT);
     final MemorySegment iovec = Arena.ofAuto().allocate(16, 8);
 
@@ -37,11 +35,9 @@ final class CallMemory {
         this.large = large;
     }
 
-    /** Returns a pool for large pieces. It keeps only as many as have been in use at once. */
+    /** Returns a pool for large pieces. */
     static BufferPool newPool() {
-        BufferPool pool = new BufferPool(LARGEST_BYTES);
-        pool.keepUpTo((long) BORROWERS_MAX * LARGEST_BYTES);
-        return pool;
+        return new BufferPool(LARGEST_BYTES);
     }
 
     int errno() {

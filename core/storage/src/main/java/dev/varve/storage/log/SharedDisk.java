@@ -37,7 +37,6 @@ public final class SharedDisk {
     private static final int SEGMENT_DIVISOR = 8;
 
     private static final int LOG_BUFFER_BYTES = 256 << 10;
-    private static final long SHARED_BUFFERS_BYTES = 16 << 20;
 
     private final BufferPool logBuffers = new BufferPool(LOG_BUFFER_BYTES);
     private final BufferPool valueBuffers = new BufferPool(ValueSegments.BUFFER_BYTES);
@@ -183,7 +182,6 @@ public final class SharedDisk {
 
     private void seatsChanged() {
         shared = seats.stream().anyMatch(seat -> !seat.root);
-        logBuffers.keepUpTo(shared ? SHARED_BUFFERS_BYTES : 0);
         if (!shared) {
             last = null;
         }
