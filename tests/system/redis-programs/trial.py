@@ -202,7 +202,9 @@ class Trial:
         return ", ".join(f"{count} {word}" for word, count in counts.items() if count)
 
     def failure(self, text):
-        return "\n    ".join([f"FAILED: {text}", *self.log.read_text(errors="replace").splitlines()[-8:]]) + "\n"
+        """Adds the last errors of the program, without the indented lines of their stack traces."""
+        errors = [line for line in self.log.read_text(errors="replace").splitlines() if line[:1].strip()]
+        return "\n    ".join([f"FAILED: {text}", *errors[-8:]]) + "\n"
 
     def stop(self):
         self.stopped = True
