@@ -477,12 +477,12 @@ class SizesTest {
         plant(LARGE_KEYS, LARGE_VALUES);
         // Requests that change nothing take all values at once, in a pipeline, and in a transaction.
         forRows(row -> row.need() != Need.WRITE && row.need() != Need.ALL_KEYS, (row, wire, what) -> {
+            // The answer to a watch never ends, so no request can follow it.
+            boolean pipelined = row.has("$key") && !row.has("<") && !row.isFor("GET /v1/watch");
             exchange(
                     wire,
                     row,
-                    row.has("$key") && !row.has("<")
-                            ? forEachKey(row, LARGE_KEYS, LARGE_VALUES)
-                            : List.of(row.bytes(LARGE_KEYS, null)),
+                    pipelined ? forEachKey(row, LARGE_KEYS, LARGE_VALUES) : List.of(row.bytes(LARGE_KEYS, null)),
                     what);
         });
         forRows(
