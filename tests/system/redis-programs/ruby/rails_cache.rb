@@ -8,9 +8,7 @@ require_relative 'scenario'
 Redis.silence_deprecations = true
 # Rails hides errors, even those that its handler raises. A lost connection would then look like a wrong result.
 fail_loudly = ->(exception:, **) { throw :failed, exception }
-# With the default timeouts of a second, this scenario would assert the speed of the machine.
-options = { db: 2, error_handler: fail_loudly, read_timeout: 100, write_timeout: 100 }
-cache = ActiveSupport::Cache.lookup_store(:redis_cache_store, **Scenario::REDIS, **options)
+cache = ActiveSupport::Cache.lookup_store(:redis_cache_store, **Scenario::REDIS, db: 2, error_handler: fail_loudly)
 
 round = lambda do |number|
   key = "page:#{number}"
